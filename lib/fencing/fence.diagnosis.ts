@@ -3,7 +3,9 @@ import type { SqlEngine } from '../sql-common/engine.js';
 import { type Diagnosis, unwrapDriverError } from '../sql-common/diagnosis.js';
 import { diagnoseMysql } from '../sql-common/mysql.diagnosis.js';
 import { diagnosePostgres } from '../sql-common/postgres.diagnosis.js';
+import { buildHiddenTableQuery, ROW_SECURITY_ADVICE, ROW_SECURITY_ERROR } from '../sql-common/row-security.js';
 import { diagnoseSqlite } from '../sql-common/sqlite.diagnosis.js';
+import { getRows } from './clients/client.results.js';
 import { DEFAULT_FENCE_TABLE, type FenceOptions, quoteFenceTable } from './fence.options.js';
 
 const DIAGNOSES: Readonly<Record<SqlEngine, (error: unknown) => Diagnosis>> = {
@@ -15,11 +17,21 @@ const DIAGNOSES: Readonly<Record<SqlEngine, (error: unknown) => Diagnosis>> = {
 
 interface FenceTable extends Pick<FenceOptions, 'table' | 'schema'> {
   readonly engine: SqlEngine;
+  /** The options of the data source, with TypeORM. */
+  readonly typeorm?: { readonly entityPrefix?: string | undefined };
 }
+
+const ROW_SECURITY_MESSAGE = `Row-level security rejects writes to the fence table. ${ROW_SECURITY_ADVICE}`;
+
+/** Prisma has timed out while it waited for a connection. */
+const PRISMA_POOL_CODES = new Set<unknown>(['P2024', 'P2028']);
 
 /** Classifies a database error from the fencing check. */
 export function diagnoseFenceError(engine: SqlEngine, error: unknown): Diagnosis {
-  return DIAGNOSES[engine](error);
+  if (!PRISMA_POOL_CODES.has(unwrapDriverError(error).code)) return DIAGNOSES[engine](error);
+  const message =
+    'Prisma could not get a connection in time. Check the database, the size of the pool, and for slow transactions.';
+  return { kind: 'connection', outcome: 'not-applied', message };
 }
 
 /** Wraps a database error from the fencing check in a `LockBackendError`. Returns any other error unchanged. */
@@ -34,7 +46,8 @@ export function toFenceError(
   return new LockBackendError(findFenceMessage(driverError, fenceTable) ?? message, {
     ...context,
     outcome,
-    transient: kind !== 'permanent',
+    transient: kind === 'conflict' || kind === 'connection',
+    unprepared: kind === 'unprepared',
     cause: error,
   });
 }
@@ -52,11 +65,13 @@ export async function findTableProblem(
 ): Promise<string | undefined> {
   try {
     await query(`SELECT resource, backend, token, raised FROM ${quoteFenceTable(table)} WHERE 1 = 0`);
-    return undefined;
   } catch (error) {
     const { kind } = diagnoseFenceError(table.engine, unwrap(error));
     return kind === 'unprepared' || kind === 'permanent' ? findFenceMessage(unwrap(error), table) : undefined;
   }
+  if (table.engine !== 'postgres') return undefined;
+  const [hidden] = await Promise.allSettled([query(buildHiddenTableQuery(quoteFenceTable(table)))]);
+  return hidden.status === 'fulfilled' && getRows(hidden.value).length > 0 ? ROW_SECURITY_MESSAGE : undefined;
 }
 
 /** Replaces the general SQL messages that refer to the lock table or to a SQLite file that contains only locks. */
@@ -92,18 +107,29 @@ function findFenceMessage(error: unknown, fenceTable: FenceTable): string | unde
     [/^SQLITE_/, 'The fencing check failed with a SQLite error. See `cause` for details.'],
   ];
   const { code, message } = unwrapDriverError(error);
+  if (code === '42501' && ROW_SECURITY_ERROR.test(String(message))) return ROW_SECURITY_MESSAGE;
   return messages.find(
     ([pattern]) => pattern.test(String(code)) || (engine === 'sqlite' && pattern.test(String(message))),
   )?.[1];
 }
 
-function describeHowToCreate({ engine, schema, table = DEFAULT_FENCE_TABLE }: FenceTable): string {
+function describeHowToCreate({ engine, schema, table = DEFAULT_FENCE_TABLE, typeorm }: FenceTable): string {
   const isDefault = table === DEFAULT_FENCE_TABLE;
+  const args = schema !== undefined ? [engine, table, schema] : isDefault ? [engine] : [engine, table];
+  const ddl = `fenceTableDdl('${args.join("', '")}')`;
+  if (!typeorm) {
+    const command = isDefault ? `\`npx nestjs-locked schema ${engine} --fences\` or ` : '';
+    const hint =
+      engine === 'postgres'
+        ? ' It must be in the search_path, which the `schema` option of PrismaPg does not change.'
+        : '';
+    return `Create it with the SQL from ${command}${ddl}.${hint}`;
+  }
   const migration = isDefault
     ? 'the TypeORM migration CreateFences1767225600001'
     : 'a subclass of the TypeORM migration CreateFences1767225600001 that sets `table`';
-  const args = schema !== undefined ? [engine, table, schema] : isDefault ? [engine] : [engine, table];
-  return `Create it with ${migration}, or run the SQL from fenceTableDdl('${args.join("', '")}').`;
+  const hint = typeorm.entityPrefix ? ' fenceEntity() does not work with `entityPrefix`, which renames its table.' : '';
+  return `Create it with ${migration}, or run the SQL from ${ddl}.${hint}`;
 }
 
 /** Recognises both a failed query, which TypeORM wraps, and a failed connection attempt, which it does not. */

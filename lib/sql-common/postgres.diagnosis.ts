@@ -1,5 +1,6 @@
 import { diagnose, type DiagnosisRules, type Diagnosis } from './diagnosis.js';
 import { describeMissingTable } from './missing-table.js';
+import { ROW_SECURITY_ADVICE, ROW_SECURITY_ERROR } from './row-security.js';
 
 const CONFLICT =
   'The statement kept conflicting with other transactions until it timed out. Keep transactions on this table short.';
@@ -48,6 +49,12 @@ const RULES: DiagnosisRules = [
     'permanent',
     'not-applied',
     'The lock table does not have the expected columns. Check the `table` option, or recreate the table with the SQL from lockTableDdl().',
+  ],
+  [
+    ROW_SECURITY_ERROR,
+    'permanent',
+    'not-applied',
+    `Row-level security rejects writes to the lock table or the marks table. ${ROW_SECURITY_ADVICE}`,
   ],
   [
     '42501',

@@ -12,6 +12,7 @@ export async function findFenceTableProblem(dataSource: DataSource): Promise<str
   const table = {
     engine: parseEngineName(options.type),
     schema: options.type === 'postgres' ? options.schema : undefined,
+    typeorm: options,
   };
   return await findTableProblem(table, (sql) => dataSource.query(sql));
 }

@@ -68,7 +68,7 @@ export async function fencedTransaction<T>(
   const connectWhileHeld = (runner: QueryRunner): Promise<void> => connectFromPool(runner, isHeld, context);
   const adapter = await createEngineAdapter(dataSource, connectWhileHeld).catch((error: unknown) => {
     // Only MySQL and MariaDB run a query here, to detect the server type.
-    throw toFenceError(error, { engine: 'mysql', table: options.table }, context);
+    throw toFenceError(error, { engine: 'mysql', table: options.table, typeorm: dataSource.options }, context);
   });
   const mayWait = (): boolean => hasTimeLeft(lease);
   const progress = { hasBegun: false, isCommitting: false };
@@ -97,7 +97,10 @@ export async function fencedTransaction<T>(
   } catch (error) {
     if (progress.hasBegun) throw error;
     const { engine, schema } = adapter;
-    throw explainLoss(error) ?? toFenceError(error, { engine, schema, table: options.table }, context);
+    throw (
+      explainLoss(error) ??
+      toFenceError(error, { engine, schema, table: options.table, typeorm: dataSource.options }, context)
+    );
   }
 }
 

@@ -6,7 +6,7 @@ describe('the error for a missing fence table', () => {
     ['mysql', { code: 'ER_NO_SUCH_TABLE' }],
     ['sqlite', { code: 'SQLITE_ERROR', message: 'no such table: nestjs_locked_fences' }],
   ] as const)('names the table, the features that need it and how to create it on %s', (engine, cause) => {
-    expect(toFenceError(cause, { engine }, {})).toMatchObject({
+    expect(toFenceError(cause, { engine, typeorm: {} }, {})).toMatchObject({
       code: 'LOCK_BACKEND',
       cause,
       message:
@@ -15,8 +15,16 @@ describe('the error for a missing fence table', () => {
     });
   });
 
+  it('names the `schema` command to the user of a registered client', () => {
+    expect(toFenceError({ code: 'ER_NO_SUCH_TABLE' }, { engine: 'mysql' }, {})).toMatchObject({
+      message: expect.stringContaining('Create it with the SQL from `npx nestjs-locked schema mysql --fences` or'),
+    });
+  });
+
   it('uses a custom table name and schema', () => {
-    expect(toFenceError({ code: '42P01' }, { engine: 'postgres', schema: 'shop', table: 'fences' }, {})).toMatchObject({
+    expect(
+      toFenceError({ code: '42P01' }, { engine: 'postgres', schema: 'shop', table: 'fences', typeorm: {} }, {}),
+    ).toMatchObject({
       message: expect.stringMatching(
         /`shop\.fences` does not exist.*a subclass of.*fenceTableDdl\('postgres', 'fences', 'shop'\)/,
       ),

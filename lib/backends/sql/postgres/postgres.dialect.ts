@@ -5,15 +5,9 @@ import type { Dialect, LockTable } from '../table/lock-table.js';
 import { markTableName } from '../marks/mark-table.name.js';
 import { markStatements, buildMarkTableDdl } from '../marks/mark.statements.js';
 import { MarkTable } from '../marks/mark.table.js';
-import {
-  closeOnError,
-  getDriverTimeoutMs,
-  KEEP_ALIVE_MS,
-  prepareTable,
-  type RunSql,
-  type ServerSettings,
-} from '../pool/server.js';
+import { closeOnError, getDriverTimeoutMs, KEEP_ALIVE_MS, prepareTable, type ServerSettings } from '../pool/server.js';
 import { diagnosePostgres } from '../../../sql-common/postgres.diagnosis.js';
+import { buildHiddenTableQuery, ROW_SECURITY_ADVICE } from '../../../sql-common/row-security.js';
 import { type PgClient, type PgPool, PostgresPool, PreparedStatements, TYPE_PARSERS } from './postgres.pool.js';
 import { lockTableDdl, postgresMarkDialect, postgresStatements } from './postgres.statements.js';
 import { PostgresTable } from './postgres.table.js';
@@ -79,13 +73,7 @@ export class PostgresDialect implements Dialect {
     const table = this.#markTable;
     const prepared = new PreparedStatements(pool);
     return new MarkTable(markStatements(table, postgresMarkDialect), {
-      prepare: () =>
-        this.#prepareTable(
-          (text) => pool.query({ text }),
-          table,
-          'mark',
-          buildMarkTableDdl(table, postgresMarkDialect),
-        ),
+      prepare: () => this.#prepareTable(pool, table, 'mark', buildMarkTableDdl(table, postgresMarkDialect)),
       isMissing: (error) => diagnosePostgres(error).kind === 'unprepared',
       run: async (statement, params, priority) =>
         (await scheduler.run(priority, () => prepared.run(statement, params))).rows[0],
@@ -142,20 +130,28 @@ export class PostgresDialect implements Dialect {
     }
   }
 
-  #prepareTable(run: RunSql, table: string, column: string, ddl: string): Promise<void> {
+  async #prepareTable(pool: PostgresPool, table: string, column: string, ddl: string): Promise<void> {
+    const run = (text: string) => pool.query({ text });
     const createDdl = this.settings.createTable ? ddl : undefined;
-    return prepareTable(run, { table, column, ddl: createDdl, createErrors: CREATE_TABLE_ERRORS });
+    await prepareTable(run, { table, column, ddl: createDdl, createErrors: CREATE_TABLE_ERRORS });
+    const hidden = await run(buildHiddenTableQuery(table)).catch((error: unknown) => {
+      // A PostgreSQL-compatible server may have no row-level security.
+      if (!['permanent', 'unprepared'].includes(diagnosePostgres(error).kind)) throw error;
+    });
+    if (!hidden?.rows.length) return;
+    this.settings.onWarning(
+      `Row-level security is enabled on ${table}, and hides its rows. This is unsafe: writes fail, and reads such as getClaim() find nothing. ${ROW_SECURITY_ADVICE}`,
+    );
   }
 
   /**
    * Prepares the lock table and checks the server's configuration, so that a problem is reported before the first lock.
    */
   async #checkServer(pool: PostgresPool): Promise<void> {
-    const run = (text: string) => pool.query({ text });
-    await this.#prepareTable(run, this.#table, 'owner', lockTableDdl(this.#table));
-    const { rows } = await run(
-      `SELECT current_setting('server_version_num')::int / 10000, getdatabaseencoding(), current_setting('synchronous_commit')`,
-    );
+    await this.#prepareTable(pool, this.#table, 'owner', lockTableDdl(this.#table));
+    const { rows } = await pool.query({
+      text: `SELECT current_setting('server_version_num')::int / 10000, getdatabaseencoding(), current_setting('synchronous_commit')`,
+    });
     const [version, encoding, synchronousCommit] = (rows[0] ?? []).map(String);
     const configError = (message: string) =>
       new LockBackendError(message, { outcome: 'not-applied', backend: this.name });
