@@ -59,7 +59,7 @@ function withTransaction(
 ): LockCallback {
   if (dataSource === undefined) return body;
   const transactions = getBoundTransactionRunner(self, name);
-  return (held) => transactions.run(dataSource, held, async () => await body(held));
+  return (held) => transactions.run(dataSource, held, async () => await body(held), self);
 }
 
 /**

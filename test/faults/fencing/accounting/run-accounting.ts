@@ -34,7 +34,11 @@ export async function expectRulesToHold(
 ) {
   const script = 'test/faults/fencing/accounting/accounting.child.mjs';
   const args = [JSON.stringify({ ...run, count: CALLS })];
-  const child = fork(script, args, { execPath, execArgv: ['--no-warnings'], stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
+  const child = fork(script, args, {
+    execPath,
+    execArgv: ['--no-warnings'],
+    stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+  });
   let report: Report | undefined;
   child.once('message', (message) => (report = message as Report));
   const [errors] = await Promise.all([text(child.stderr!), once(child, 'close')]);

@@ -10,6 +10,12 @@ const { EntitySchema, PostgreSqlDriver, RequestContext } = await importFrom(fold
 const { EntityManager, MikroORM } = await importFrom(folder, '@mikro-orm/core');
 
 const id = { type: 'integer', primary: true, autoincrement: false };
+const Limits = new EntitySchema({ name: 'Limits', embeddable: true, properties: { daily: { type: 'integer' } } });
+const Card = new EntitySchema({
+  name: 'Card',
+  tableName: 'cards',
+  properties: { id, wallet: { kind: '1:1', entity: () => Wallet, mappedBy: 'card' } },
+});
 const Wallet = new EntitySchema({
   name: 'Wallet',
   tableName: 'wallets',
@@ -18,6 +24,10 @@ const Wallet = new EntitySchema({
     balance: { type: 'integer' },
     note: { type: 'string', nullable: true },
     version: { type: 'integer', version: true },
+    limits: { kind: 'embedded', entity: () => Limits, nullable: true },
+    tags: { type: 'json', nullable: true },
+    seenAt: { type: 'datetime', nullable: true },
+    card: { kind: '1:1', entity: () => Card, owner: true, inversedBy: 'wallet', orphanRemoval: true, nullable: true },
     payments: { kind: '1:m', entity: () => Payment, mappedBy: 'wallet' },
   },
 });
@@ -50,7 +60,7 @@ const WithRepository = defineService(EntityManager, (manager) => ({ wallets: man
 const Hidden = defineService(EntityManager, () => ({}));
 
 async function createOrmModule() {
-  const options = { clientUrl, entities: [Wallet, Payment], driver: PostgreSqlDriver };
+  const options = { clientUrl, entities: [Wallet, Payment, Card, Limits], driver: PostgreSqlDriver };
   const scope = setup === 'RequestContext' ? Scope.DEFAULT : Scope.REQUEST;
   const forkOptions = { useContext: setup !== 'useContext: false' };
   if (folder) {
@@ -137,6 +147,25 @@ const SCENARIOS = {
     return { ...seen, isDeleted, rows: await sql('SELECT id FROM payments'), stored: await readWallets() };
   },
 
+  async kinds() {
+    await sql(
+      `INSERT INTO cards VALUES (1); UPDATE wallets SET card_id = 1, limits_daily = 1, tags = '["a"]' WHERE id = 1`,
+    );
+    const loaded = await em.findOneOrFail(Wallet, 1, { populate: ['card'] });
+    const returned = await service.run(async () => {
+      const wallet = await em.findOneOrFail(Wallet, 1, { populate: ['card'] });
+      wallet.limits.daily = 2;
+      return Object.assign(wallet, { tags: ['b'], seenAt: new Date(0), card: em.create(Card, { id: 2 }) });
+    });
+    const seen = [loaded.limits.daily, loaded.tags, loaded.seenAt?.getTime(), loaded.card?.id];
+    // An UPDATE would raise the version, so this flush must write nothing.
+    await em.flush();
+    returned.limits.daily = 3;
+    await em.flush();
+    const stored = await sql('SELECT version, limits_daily, card_id FROM wallets WHERE id = 1');
+    return { seen, stored, cards: await sql('SELECT id FROM cards'), json: JSON.parse(JSON.stringify(returned)).tags };
+  },
+
   async rolledBack() {
     const loaded = await em.findOneOrFail(Wallet, 1);
     const abort = () => Promise.reject(new Error('declined'));
@@ -203,7 +232,7 @@ async function serve(scenario) {
 const results = {};
 for (const name of names) {
   await sql("DELETE FROM payments; DELETE FROM wallets; INSERT INTO wallets VALUES (1, 100, '', 1), (2, 100, '', 1)");
-  await sql('INSERT INTO payments VALUES (1, 1)');
+  await sql('DELETE FROM cards; INSERT INTO payments VALUES (1, 1)');
   warnings.length = 0;
   const request = () => serve(SCENARIOS[name]);
   results[name] = await (setup === 'RequestContext' ? RequestContext.create(orm.em, request) : request()).catch(String);

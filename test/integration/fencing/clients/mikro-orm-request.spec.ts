@@ -19,6 +19,11 @@ const COMMON: readonly Case[] = [
     'merges nothing if COMMIT is not reached',
     { error: 'declined', seen: [100, 100], stored: [100, 100] },
   ],
+  [
+    'kinds',
+    'merges embeddables, JSON, dates and a replaced one-to-one relation',
+    { seen: [2, ['b'], 0, 2], stored: [{ version: 3, limits_daily: 3, card_id: 2 }], cards: [{ id: 2 }], json: ['b'] },
+  ],
   ['longLived', 'refreshes the registered manager, but adds no entities to it', { loaded: 0, size: 1 }],
   ['restored', 'leaves no wrapper on the objects of the transaction', []],
 ];
@@ -45,7 +50,9 @@ const SETUPS: readonly (readonly [string, readonly Case[]])[] = [
 ];
 
 const bank = useBank('postgres', {
-  wallets: 'CREATE TABLE wallets (id int PRIMARY KEY, balance int NOT NULL, note text, version int NOT NULL)',
+  wallets: `CREATE TABLE wallets (id int PRIMARY KEY, balance int NOT NULL, note text, version int NOT NULL,
+    limits_daily int, tags jsonb, seen_at timestamptz, card_id int)`,
+  cards: 'CREATE TABLE cards (id int PRIMARY KEY)',
   payments: 'CREATE TABLE payments (id int PRIMARY KEY, wallet_id int NOT NULL)',
 });
 

@@ -47,7 +47,7 @@ class PrismaTransaction {
   };
 
   /** Answers as PostgreSQL does when the fencing check passes. */
-  $queryRawUnsafe(sql: string): Promise<unknown> {
+  $queryRawUnsafe(sql: string, ..._values: unknown[]): Promise<unknown> {
     const fences = [...sql.matchAll(/\(\d+, '(\w+)', '(\w+)', (\d+)\)/g)];
     const rows = fences.map(([, id, backend, token]) => ({ id, backend, token, txid: '1' }));
     return Promise.resolve(rows.length > 0 ? rows : [{ version: 'PostgreSQL', status: 'committed' }]);
