@@ -1,5 +1,6 @@
 import { warn } from '../../core/util/warn.js';
 import { findDriverError, getFirstRow } from './client.results.js';
+import { warnAboutVersion } from './client.versions.js';
 import { createMysqlDialect, createPostgresDialect, createUnsupportedError, type Dialect } from './sql.dialects.js';
 import { runInTransaction, type TransactionClient } from './transaction-client.js';
 
@@ -32,11 +33,13 @@ async function queryDialect<Tx>(client: TransactionClient<Tx>): Promise<Dialect>
       const version = String(getFirstRow(await client.query(tx, 'SELECT version() AS version'))['version']);
       if (/^\d/.test(version)) return createMysqlDialect(version);
       if (!version.startsWith('PostgreSQL')) throw createUnsupportedError();
+      warnAboutVersion(client.client);
       // Fails outside a transaction.
       await client.query(tx, 'SAVEPOINT nestjs_locked');
       progress.isAskingForIds = true;
       await client.query(tx, 'SELECT txid_status(txid_current()) AS status');
-      return createPostgresDialect(true);
+      // PGlite runs inside this process, so it needs no timeouts, and it freezes if one expires.
+      return createPostgresDialect(true, !/emscripten|wasm/.test(version));
     });
   } catch (error) {
     if (!progress.isAskingForIds || !UNAVAILABLE_CODES.has(findDriverError(error).code)) throw error;

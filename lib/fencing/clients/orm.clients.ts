@@ -1,7 +1,8 @@
 import { setImmediate } from 'node:timers/promises';
-import { LockOptionsError } from '../../core/contract/errors.js';
+import { LockOptionsError, LockUsageError } from '../../core/contract/errors.js';
 import { markCallUntraceable } from '../../core/call/unawaited-join.js';
 import { warnAfterCommit } from '../transaction.errors.js';
+import { isPostgresJs3, warnAboutVersion } from './client.versions.js';
 import { watchDrizzle, watchKnex, watchKysely, watchPrisma, watchSequelize } from './orm.watchers.js';
 import { ignoreConnectionErrors } from './pool.clients.js';
 import { sendUntilRun } from './prisma.batches.js';
@@ -47,8 +48,7 @@ export function drizzleTransactions<Client extends WithMethods<'transaction' | '
   // Of pg's and mysql2's objects, only a single connection has these methods.
   if (hasMethods($client, 'escapeLiteral') || hasMethods($client, 'beginTransaction'))
     throw new LockOptionsError('transactions', 'needs a pool. On a single connection, transactions would mix.');
-  // Version 3 of `postgres`, which has no `stats`, sends the rest of a closed transaction on a new connection, unfenced.
-  if (hasMethods($client, 'unsafe') && !('stats' in ($client as object)))
+  if (isPostgresJs3($client))
     throw new LockOptionsError('transactions', 'needs version 4 of the package `postgres`. Upgrade it, or use `pg`.');
   ignoreConnectionErrors($client);
   return {
@@ -62,7 +62,8 @@ export function drizzleTransactions<Client extends WithMethods<'transaction' | '
 /**
  * Connects fenced transactions to Kysely.
  *
- * @param pool The pool of its dialect. A `pg` pool gets a listener, without which a server timeout ends the process.
+ * @param pool The pool of its dialect, or the `sql` of `postgres`. A `pg` pool gets a listener, without which a server
+ * timeout ends the process.
  */
 export function kyselyTransactions<Client extends WithMethods<'transaction' | 'executeQuery'>>(
   db: Client,
@@ -70,6 +71,7 @@ export function kyselyTransactions<Client extends WithMethods<'transaction' | 'e
 ): TransactionClient<TransactionOf<Client>> {
   const client = asClient<'transaction' | 'executeQuery', Methods<'execute'>>(db, 'a Kysely instance', 'executeQuery');
   if (Object(pool) !== pool) throw new LockOptionsError('transactions', "needs Kysely's pool as the second argument.");
+  warnAboutVersion(pool);
   ignoreConnectionErrors(pool);
   return {
     client,
@@ -107,14 +109,22 @@ export function sequelizeTransactions<Client extends WithMethods<'transaction' |
   return {
     client,
     transaction: (work) =>
-      client.transaction((tx: { afterCommit(hook: (tx: unknown) => unknown): void }) => {
-        // A hook that throws would fail a call that has committed.
-        const add = tx.afterCommit.bind(tx);
-        tx.afterCommit = (hook) => add(() => Promise.resolve(tx).then(hook.bind(tx)).catch(warnAfterCommit));
-        return work(tx as TransactionOf<Client>);
-      }),
+      hasMethods(sequelize, 'startUnmanagedTransaction')
+        ? refuseSequelize7()
+        : client.transaction((tx: { afterCommit(hook: (tx: unknown) => unknown): void }) => {
+            // A hook that throws would fail a call that has committed.
+            const add = tx.afterCommit.bind(tx);
+            tx.afterCommit = (hook) => add(() => Promise.resolve(tx).then(hook.bind(tx)).catch(warnAfterCommit));
+            return work(tx as TransactionOf<Client>);
+          }),
     // After a deadlock, Sequelize marks the transaction as finished, and would neither query nor release its connection.
     query: (tx, sql) => client.query(sql, { transaction: Object.assign(tx as object, { finished: undefined }) }),
     ...{ [WATCH]: watchSequelize },
   };
+}
+
+/** This does not fail the registration, because an application may start without using the client. */
+function refuseSequelize7(): Promise<never> {
+  const message = 'Sequelize 7 is not supported. Use Sequelize 6, or call guard() in your own transaction.';
+  return Promise.reject(new LockUsageError(message));
 }
