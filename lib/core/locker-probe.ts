@@ -8,7 +8,7 @@ import type { RecipeRegistry } from './recipes/recipe-registry.js';
 export interface LockerProbe {
   readonly context: LockerContext;
   readonly calls: Pick<CallList, 'finishRunning'>;
-  readonly queues: Pick<KeyQueueRegistry, 'values'>;
+  readonly queues: Pick<KeyQueueRegistry, 'values' | 'explainExpiry'>;
   readonly recipes: Pick<RecipeRegistry, 'listJobs' | 'hasSteppedDown'>;
 }
 

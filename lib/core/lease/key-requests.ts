@@ -57,7 +57,7 @@ export class KeyRequests {
   }
 
   /** Returns the error for a wait that began at `since` and has run out: an outage, or the result of `createTimeout`. */
-  explainExpiry(since: number, now: number, createTimeout: () => Error): Error {
+  explainExpiry<E extends Error>(since: number, now: number, createTimeout: () => E): E | LockBackendError {
     if (this.#unansweredSince === Infinity) return createTimeout();
     const { outages, backend } = this.context;
     const wasSeenHeld = this.#lastSeenAt >= since;

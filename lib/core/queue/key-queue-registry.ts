@@ -1,4 +1,4 @@
-import { LockQuotaError } from '../contract/errors.js';
+import { type LockError, LockQuotaError } from '../contract/errors.js';
 import type { Settings } from '../contract/options.js';
 import { DEFAULT_SETTINGS } from '../contract/prepare.js';
 import { createSharedUnsupportedError } from '../contract/usage-errors.js';
@@ -20,12 +20,9 @@ export class KeyQueueRegistry {
 
   constructor(private readonly context: LockerContext) {}
 
-  getOrCreate(
-    storeKey: string,
-    { mode, permits, role }: Pick<Settings, 'mode' | 'permits' | 'role'> = DEFAULT_SETTINGS,
-  ): KeyQueue {
-    // Keys contain no control characters, so the names cannot collide.
-    const name = mode === 'exclusive' ? storeKey : `${storeKey}\n${String(permits)}`;
+  getOrCreate(storeKey: string, settings: Pick<Settings, 'mode' | 'permits' | 'role'> = DEFAULT_SETTINGS): KeyQueue {
+    const { mode, role } = settings;
+    const name = getName(storeKey, settings);
     let queue = this.#queues.get(name);
     if (!queue) {
       const { quota } = this.context;
@@ -61,6 +58,17 @@ export class KeyQueueRegistry {
     return this.#queues.values().flatMap((queue) => (storeKeys.has(queue.storeKey) ? queue.waitingCallers : []));
   }
 
+  /** Returns the error for a wait that ran out behind a call with these keys and settings: an outage, or `timeout`. */
+  explainExpiry(storeKeys: readonly string[], settings: Settings, waitedMs: number, timeout: LockError): LockError {
+    const now = this.context.clock.mono();
+    for (const storeKey of storeKeys) {
+      const queue = this.#queues.get(getName(storeKey, settings));
+      const error = queue?.requests.explainExpiry(now - waitedMs, now, () => timeout) ?? timeout;
+      if (error !== timeout) return error;
+    }
+    return timeout;
+  }
+
   /** Resolves when no queue is left. A queue outlives its callers while it undoes a request that none of them needs. */
   waitUntilEmpty(): Promise<void> {
     return new Promise((resolve) => {
@@ -68,4 +76,9 @@ export class KeyQueueRegistry {
       if (this.#queues.size === 0) resolve();
     });
   }
+}
+
+/** Keys contain no control characters, so the names cannot collide. */
+function getName(storeKey: string, { mode, permits }: Pick<Settings, 'mode' | 'permits'>): string {
+  return mode === 'exclusive' ? storeKey : `${storeKey}\n${String(permits)}`;
 }

@@ -4,6 +4,7 @@ import { AcquireLoop, type AcquireLoopListener } from './acquire-loop.js';
 import type { LockerContext } from '../lease/context.js';
 import type { LockError } from '../contract/errors.js';
 import type { HeldLease } from '../lease/held-lease.js';
+import type { KeyRequests } from '../lease/key-requests.js';
 import type { HoldMonitor } from '../lease/hold-monitor.js';
 import type { ReleaseResult } from '../lease/lease.js';
 import type { Caller } from '../lease/caller.js';
@@ -90,6 +91,10 @@ export abstract class KeyQueue implements AcquireLoopListener {
     this.advance();
   }
 
+  get requests(): KeyRequests {
+    return this.waiters.requests;
+  }
+
   /** Oldest first. */
   get waitingCallers(): Waiter<HeldLease>[] {
     return this.waiters.toArray();
@@ -149,7 +154,7 @@ export abstract class KeyQueue implements AcquireLoopListener {
     const { hold, usedTokens: used } = monitor;
     const now = clock.mono();
     const keepUntil = now + keepMs;
-    this.waiters.requests.recordRelease(now);
+    this.requests.recordRelease(now);
     lease?.call.startWork();
     if (keepMs <= 0 && monitor.settings.mode === 'exclusive') this.#queuedOwner ??= this.#createNextOwner();
     const request = { used, keepMs, again: this.#queuedOwner };
@@ -158,14 +163,14 @@ export abstract class KeyQueue implements AcquireLoopListener {
         resolve: (wasHeld) => {
           // Only the release has revealed this loss, so it has not been logged yet.
           if (!wasHeld && lease && !lease.lostReason) this.context.incidents.onLost(lease, 'taken');
-          this.waiters.requests.recordReply(clock.mono());
+          this.requests.recordReply(clock.mono());
           this.#onReleaseSettled(lease);
           resolve(wasHeld ? { released: true } : { released: false, reason: 'taken' });
         },
         reject: (error) => {
           const createRetryRequest = (): ReleaseRequest => ({ used, keepMs: Math.max(0, keepUntil - clock.mono()) });
           this.reportFailure(client.retryRelease(this.storeKey, hold, createRetryRequest, monitor.mayBeHeldUntil));
-          this.waiters.requests.recordFailure(error);
+          this.requests.recordFailure(error);
           this.#onReleaseSettled(lease);
           reject(error);
         },

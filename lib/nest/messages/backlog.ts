@@ -75,7 +75,6 @@ class Backlog {
   #unfinished = 0;
   #onIdle: (() => void) | undefined;
   #isStopped = false;
-  #ping: Promise<unknown> | undefined;
 
   constructor(private readonly locker: Locker) {}
 
@@ -159,24 +158,19 @@ class Backlog {
       if (signal.aborted) wake();
       else signal.addEventListener('abort', wake);
     });
-    // The first event may still be waiting for a reply, so an outage may not have shown yet.
-    const hasExpired = !signal.aborted && queue.head !== entry;
-    const failure = hasExpired ? (queue.failure ?? (await this.#findOutage())) : undefined;
     const waitedMs = systemClock.mono() - entry.since;
     if (signal.aborted) {
       const error = new LockAbortedError({ ...this.#errorContext(attempt), cause: signal.reason });
       throw this.#refuse(attempt, error, waitedMs);
     }
-    if (!hasExpired) return;
+    const { head } = queue;
+    if (!head || head === entry) return;
     // During an outage the key is not known to be busy, so `onBusy` must not apply.
-    if (failure !== undefined) throw this.#reportCall(attempt, failure as Error, waitedMs);
-    throw this.#refuse(attempt, new LockTimeoutError(waitedMs, this.#errorContext(attempt)), waitedMs);
-  }
-
-  /** Resolves to the error of the backend, if it is unreachable. Concurrent callers share one request. */
-  #findOutage(): Promise<unknown> {
-    const ping = (): Promise<unknown> => this.locker.ping().catch((error: unknown) => error);
-    return (this.#ping ??= ping().finally(() => (this.#ping = undefined)));
+    if (queue.failure !== undefined) throw this.#reportCall(attempt, queue.failure as Error, waitedMs);
+    // The first event may still be waiting for a reply.
+    const timeout = new LockTimeoutError(waitedMs, this.#errorContext(attempt));
+    const error = getProbe(this.locker).queues.explainExpiry(attempt.storeKeys, head.settings, waitedMs, timeout);
+    throw this.#refuse(attempt, error, waitedMs);
   }
 
   async #acquireWithRetry(attempt: LockAttempt, wait: Wait, onStart: () => void): Promise<unknown> {

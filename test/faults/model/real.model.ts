@@ -74,6 +74,8 @@ export class RealModel extends ModelRunner<RealClient, RealTrackedLease> {
     );
     const model = new RealModel(backend, name, proxies);
     try {
+      // A server that has just started can take longer than a whole run to answer its first requests.
+      await Promise.all(model.clients.map(({ locker }, i) => locker.using(`${name}-warm-up-${i}`, () => undefined)));
       for (const command of commands) {
         await model.execute('key' in command ? model.#withKeyPrefix(command) : command);
         // Lets a caller receive a granted lease before the next command can abort the call.

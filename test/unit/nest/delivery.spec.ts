@@ -81,18 +81,24 @@ describe('an event in the backlog', () => {
     await expect(first).resolves.toBe('handled');
   });
 
-  it('is not skipped if its wait runs out behind other events while the backend does not respond', async () => {
-    const backend = Object.assign(memory(), {
-      acquire: () => new Promise<never>(() => undefined),
-      ping: () => Promise.reject(new Error('No connection.')),
+  describe.each([
+    ['one key', 'order'],
+    ['several keys', ['customer', 'order']],
+  ])('with %s, behind other events, while the backend answers only pings and other keys', (_, keys) => {
+    // A short wait cannot know of the outage.
+    it.each([
+      [20, LockTimeoutError],
+      [800, LockBackendError],
+    ])('is not skipped after a wait of %d ms', async (wait, type) => {
+      const backend = memory();
+      const acquire = backend.acquire.bind(backend);
+      backend.acquire = (request) => (request.key.endsWith('order') ? new Promise(() => undefined) : acquire(request));
+      await locker.close();
+      locker = new Locker(backend);
+      const call = { settings: locker.prepare({ wait, onBusy: 'skip' }), limitsWait: true, resolveKeys: () => keys };
+      const results = await Promise.allSettled([deliver(call), deliver(call), deliver(call)]);
+      expect(results).toEqual(Array(3).fill({ status: 'rejected', reason: expect.any(type) }));
     });
-    await locker.close();
-    locker = new Locker(backend, { operationTimeout: 500 });
-    const call = { settings: locker.prepare({ wait: 20, onBusy: 'skip' }), limitsWait: true };
-    const results = await Promise.allSettled([deliver(call), deliver(call), deliver(call)]);
-    // The first event has waited too briefly to know of the outage.
-    const errors = [LockTimeoutError, LockBackendError, LockBackendError];
-    expect(results).toEqual(errors.map((type) => ({ status: 'rejected', reason: expect.any(type) })));
   });
 
   it('is refused when 50,000 events are waiting, which leaves the quota of other callers unused', async () => {
