@@ -1,0 +1,50 @@
+import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { slug } from 'github-slugger';
+import { defineConfig } from 'vitepress';
+import { readContents, toLlmsText, toSidebar } from './contents.mjs';
+
+const root = fileURLToPath(new URL('../../../', import.meta.url));
+const { name, description, version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+const contents = readContents(root);
+const PUBLISHED = ['README.md', 'CHANGELOG.md', 'SECURITY.md', 'docs'];
+
+export default defineConfig({
+  title: name,
+  description,
+  base: process.env.DOCS_BASE ?? '/',
+  srcDir: root,
+  srcExclude: readdirSync(root).filter((path) => !PUBLISHED.includes(path)).flatMap((path) => [path, `${path}/**`]),
+  outDir: join(root, '.tmp/site'),
+  rewrites: { 'README.md': 'index.md' },
+  // scripts/docs.mjs checks the links of the built pages, with their anchors.
+  ignoreDeadLinks: true,
+  markdown: {
+    // A link to a heading must work both here and on GitHub.
+    anchor: { slugify: (heading) => slug(heading) },
+    config(markdown) {
+      const normalize = markdown.normalizeLink.bind(markdown);
+      markdown.normalizeLink = (link) => normalize(link.replace(/^((?:\.\.\/)+)README\.md/, '/index.md'));
+    },
+  },
+  // The pages are outside this folder, so they cannot find its packages.
+  vite: {
+    resolve: { alias: [{ find: /^vue(?=\/|$)/, replacement: join(root, 'tools/docs/node_modules/vue') }] },
+  },
+  themeConfig: {
+    nav: [
+      { text: 'Quick start', link: '/docs/guides/getting-started.md' },
+      { text: 'API', link: '/docs/api/README.md' },
+      { text: version, link: '/CHANGELOG.md' },
+    ],
+    sidebar: toSidebar(contents),
+    outline: [2, 3],
+    search: { provider: 'local' },
+  },
+  // llms.txt links to the Markdown of the pages.
+  buildEnd({ outDir, site }) {
+    for (const path of PUBLISHED) cpSync(join(root, path), join(outDir, path), { recursive: true });
+    writeFileSync(join(outDir, 'llms.txt'), toLlmsText(contents, site));
+  },
+});
