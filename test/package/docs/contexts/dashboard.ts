@@ -1,4 +1,4 @@
-/* Names for docs/guides/dashboard.md. */
+/* Names for docs/api/dashboard.md. */
 export * from './any.js';
 
 export class AdminGuard {

@@ -23,4 +23,3 @@ for (const table of ['invoices', 'orders']) await dataSource.query(`CREATE TABLE
 export const imports = [TypeOrmModule.forRoot(options), LockModule.forRoot({ backend: memory() })];
 
 export const settleUntil = (_tick: Date): Promise<void> => Promise.resolve();
-export const seed = (): Promise<void> => Promise.resolve();
