@@ -23,7 +23,7 @@ const children = new Children();
 let redis: Server;
 
 /** Compiles the files of one example in the guide. Returns their folder, from which they can import the package. */
-async function compileExample(heading: string): Promise<string> {
+async function compileExample(page: string, heading: string): Promise<string> {
   await mkdir('.tmp', { recursive: true });
   const folder = await mkdtemp(resolve('.tmp/claims-'));
   const compilerOptions = {
@@ -32,7 +32,7 @@ async function compileExample(heading: string): Promise<string> {
     module: ts.ModuleKind.ESNext,
     target: ts.ScriptTarget.ES2022,
   };
-  for (const code of await readCodeBlocks('docs/guides/claims.md', heading)) {
+  for (const code of await readCodeBlocks(`docs/guides/${page}`, heading)) {
     const name = /^\/\/ src\/(.+)\.ts\n/.exec(code)![1]!;
     await writeFile(join(folder, `${name}.js`), ts.transpileModule(code, { compilerOptions }).outputText);
   }
@@ -52,7 +52,7 @@ describe('the edit lock of the guide, on two instances', () => {
   const instances: { child: ChildProcess; url: string }[] = [];
 
   beforeAll(async () => {
-    [folder, postgres] = await Promise.all([compileExample('Example: an edit lock'), startServer('postgres')]);
+    [folder, postgres] = await Promise.all([compileExample('edit-lock.md', 'An edit lock'), startServer('postgres')]);
     while (instances.length < 2) {
       const child = children.start('editor', folder, redis.url, postgres.url);
       instances.push({ child, url: String(await receive(child)) });
@@ -168,7 +168,7 @@ describe('the checkout of the guide', () => {
   let checkout: { start(cartId: string): Promise<void> };
 
   beforeAll(async () => {
-    folder = await compileExample('Example: a lock that a job releases');
+    folder = await compileExample('claims.md', 'Example: a lock that a job releases');
     const { CheckoutService } = (await import(join(folder, 'checkout.service.js'))) as { CheckoutService: Type };
     const imports = [
       BullModule.forRoot({ connection: { url: redis.url } }),

@@ -6,8 +6,10 @@ import { basename, join, resolve } from 'node:path';
 import pg from 'pg';
 import ts from 'typescript';
 import { type FencingToken, guard } from '../../../lib/fencing/index.js';
+import { Lockers } from '../../support/cli/lockers.js';
 import { readCodeBlocks } from '../../support/manual.js';
 import { type SqlServer, startPostgres } from '../../support/servers/sql-server.js';
+import { startServer } from '../../support/servers/start-server.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { ImitationProvider } from './imitation-provider.js';
 
@@ -161,6 +163,11 @@ describe('the removal of old fence rows', () => {
   const token = (value: bigint): FencingToken => ({ storeKey: `order:${orderId}`, backend: 'postgres', token: value });
   const remove = async () => await pool.query((await readCodeBlocks(PAGE, 'Remove old fence rows')).join(''));
 
+  async function ageRow(): Promise<void> {
+    const age = 'UPDATE nestjs_locked_fences SET token = token - $1 WHERE resource = $2';
+    await pool.query(age, [31n * DAY_US, `order:${orderId}`]);
+  }
+
   /** Runs the fencing check and `work` in one transaction. */
   async function check(fence: FencingToken, work?: () => Promise<void>): Promise<void> {
     const client = await pool.connect();
@@ -174,7 +181,7 @@ describe('the removal of old fence rows', () => {
     }
   }
 
-  it('deletes only old rows of this prefix and backend', async () => {
+  it('deletes only old rows of this prefix whose tokens are times', async () => {
     await pay(a);
     const rows = [
       ['order:old', 'postgres', daysAgo(31n)],
@@ -189,10 +196,23 @@ describe('the removal of old fence rows', () => {
     expect((await pool.query("SELECT FROM nestjs_locked_fences WHERE resource = 'order:old'")).rowCount).toBe(0);
   });
 
+  it('deletes the row of a lock in Redis once it is old', async () => {
+    const [redis, lockers] = [await startServer('redis'), new Lockers()];
+    try {
+      const locker = await lockers.open(redis.url);
+      await locker.using(`order:${orderId}`, (lease) => check(lease));
+    } finally {
+      await lockers.stop();
+      await redis.stop();
+    }
+    expect(await remove()).toMatchObject({ rowCount: 0 });
+    await ageRow();
+    expect(await remove()).toMatchObject({ rowCount: 1 });
+  }, 120_000);
+
   it('leaves a paid order paid, and its key fenced again after the next call', async () => {
     await pay(a);
-    const age = 'UPDATE nestjs_locked_fences SET token = token - $1 WHERE resource = $2';
-    await pool.query(age, [31n * DAY_US, `order:${orderId}`]);
+    await ageRow();
     expect(await remove()).toMatchObject({ rowCount: 1 });
     expect(await pay(b)).toEqual(PAID);
     expect(provider.requestCount).toBe(1);

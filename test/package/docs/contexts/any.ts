@@ -18,7 +18,6 @@ export const to = 'b';
 export const amount = 5;
 
 export const readAll = (): Promise<string> => Promise.resolve('a report');
-export const writeAudit = (_id: string): Promise<void> => Promise.resolve();
 
 @Module({})
 export class CacheModule {}

@@ -1,0 +1,5 @@
+export * from './any.js';
+
+export abstract class Orders {
+  abstract confirm(id: string): Promise<void>;
+}
