@@ -77,7 +77,7 @@ if (!render) {
 }
 if (render ?? report) writePage();
 
-function getBenchmark(name: string, otherBuild: string | undefined): Benchmark {
+function getBenchmark(name: string, otherBuild?: string): Benchmark {
   const bench = BENCHMARKS[name];
   if (!bench) throw new Error(`The benchmark ${name} is not in catalogue.ts.`);
   return otherBuild === undefined ? bench : withOtherBuild(bench, otherBuild);

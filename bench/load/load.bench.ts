@@ -36,11 +36,11 @@ const BACKENDS: Readonly<Record<string, Backend>> = {
     name: 'Redis',
     withBackend: (work) => withRedis(({ url }) => work(url)),
     module: NESTJS_LOCKED,
-    peerSettings: 'SET NX PX retries after 1 ms; Verrou and redis-semaphore at the best of 1 and 10 ms',
+    peerSettings: 'the other locks retry after 1 ms',
     peers: (createCase) => ({
       'raw SET NX PX': createRetryVariants(createCase, 'raw', [1]),
-      Verrou: createRetryVariants(createCase, 'verrou', [1, 10]),
-      'redis-semaphore': createRetryVariants(createCase, 'redis-semaphore', [1, 10]),
+      Verrou: createRetryVariants(createCase, 'verrou', [1]),
+      'redis-semaphore': createRetryVariants(createCase, 'redis-semaphore', [1]),
     }),
   },
   postgres: sqlBackend('postgres'),
@@ -49,9 +49,9 @@ const BACKENDS: Readonly<Record<string, Backend>> = {
     name: 'standalone MongoDB',
     withBackend: withStandaloneMongodb,
     module: `mongodb/${NESTJS_LOCKED}`,
-    peerSettings: 'journaled majority writes; the bare lock at the best of 1, 5 and 25 ms',
+    peerSettings: 'journaled majority writes; the bare lock at the best of 1 and 5 ms',
     peers: (createCase) => ({
-      'bare lock with polling': createRetryVariants(createCase, 'mongodb/document', [1, 5, 25]),
+      'bare lock with polling': createRetryVariants(createCase, 'mongodb/document', [1, 5]),
     }),
   },
 };

@@ -1,58 +1,49 @@
 import { formatRatio, formatTable, formatValue } from '../support/format.js';
-import { OTHER_BUILD } from '../support/other-build.js';
 import { getCase, getMedian, getRatio, LOCKED } from './comparisons.js';
-import { getLoadBenchmark, LIMIT, LOAD_BACKENDS, WAIT } from './load-comparisons.js';
 
-const REDIS = 'redis-load-120';
-const REDIS_LIBRARIES = ['Verrou', 'redis-semaphore'];
+const WAIT = 'wait p99 ms';
 
-const ROWS = LOAD_BACKENDS.flatMap((backend) =>
-  backend.rates.map((rate) => ({ ...backend, rate, benchmark: getLoadBenchmark(backend, rate) })),
-);
+/** `peers` maps the cases with which nestjs-locked is compared to their labels. */
+const BACKENDS: readonly { label: string; benchmark: string; peers: Readonly<Record<string, string>> }[] = [
+  {
+    label: 'Redis',
+    benchmark: 'redis-load-120',
+    peers: { Verrou: 'Verrou', 'redis-semaphore': 'redis-semaphore', 'raw SET NX PX': '`SET NX`' },
+  },
+  { label: 'PostgreSQL', benchmark: 'postgres-load-120', peers: { pg_advisory_lock: 'advisory lock' } },
+  { label: 'MariaDB', benchmark: 'mariadb-load-120', peers: { GET_LOCK: '`GET_LOCK`' } },
+  { label: 'MongoDB', benchmark: 'mongodb-load-60', peers: { 'bare lock with polling': 'retried insert' } },
+];
 
-const wait = (benchmark: string, name: string, metric = WAIT): string =>
-  formatValue(Math.round(getMedian(benchmark, name, metric)));
-const ratio = (benchmark: string, baseline: string): string =>
-  formatRatio(getRatio({ benchmark, baseline, subject: LOCKED, metric: WAIT }));
+const getRate = (benchmark: string): string => benchmark.replace(/^.*-/, '');
+const wait = (benchmark: string, name: string): string => formatValue(Math.round(getMedian(benchmark, name, WAIT)));
 
-function renderWaits(): string {
-  const rows = ROWS.flatMap(({ benchmark, label, rate, peer, peerLabel }) => {
-    const { variant } = getCase(benchmark, peer);
-    const libraries = benchmark === REDIS ? REDIS_LIBRARIES.flatMap((name) => [`${name}, 1 ms`, `${name}, 10 ms`]) : [];
+export function renderWaits(): string {
+  const rows = BACKENDS.flatMap(({ label, benchmark, peers }) => {
+    const times = (name: string): string[] => [
+      ...['handoff p50 ms', 'wait p50 ms'].map((metric) => getMedian(benchmark, name, metric).toFixed(1)),
+      wait(benchmark, name),
+    ];
     return [
-      [
-        ...[`${label}, ${String(rate)}`, wait(benchmark, LOCKED, LIMIT), wait(benchmark, OTHER_BUILD)],
-        `**${wait(benchmark, LOCKED)}**`,
-        variant && benchmark !== REDIS ? `${peerLabel}, ${variant}` : peerLabel,
-        ...[wait(benchmark, peer), ratio(benchmark, peer)],
-      ],
-      ...libraries.map((name) => ['', '', '', '', name, wait(benchmark, name), ratio(benchmark, name)]),
+      [`${label}, ${getRate(benchmark)}`, `**${LOCKED}**`, ...times(LOCKED), ''],
+      ...Object.entries(peers).map(([baseline, text]) => {
+        const { variant } = getCase(benchmark, baseline);
+        const ratio = formatRatio(getRatio({ benchmark, baseline, subject: LOCKED, metric: WAIT }));
+        return ['', variant ? `${text}, ${variant}` : text, ...times(baseline), ratio];
+      }),
     ];
   });
-  return formatTable(['backend, requests/s', 'limit', 'version 1.0.0', LOCKED, 'peer', 'its wait', 'ratio'], rows);
-}
-
-function renderMedians(metric: string): string {
-  return formatTable(
-    ['backend, requests/s', 'version 1.0.0', LOCKED, 'peer'],
-    ROWS.map(({ benchmark, label, rate, peer }) => [
-      `${label}, ${String(rate)}`,
-      ...[OTHER_BUILD, LOCKED, peer].map((name) => formatValue(Number(getMedian(benchmark, name, metric).toFixed(1)))),
-    ]),
-  );
-}
-
-export function renderLoadBlocks(): Record<string, string> {
-  return { waits: renderWaits(), medians: renderMedians('wait p50 ms'), handoffs: renderMedians('handoff p50 ms') };
+  return formatTable(['backend, requests/s', 'lock', 'handoff', 'median wait', 'p99 wait', 'ratio of p99'], rows);
 }
 
 /** The table of README.md. */
 export function renderLoadHeadline(): string {
-  const rows = ROWS.filter(({ rate }) => rate >= 60).map(({ benchmark, label, rate, peer, peerLabel }) => {
-    const libraries = benchmark === REDIS ? REDIS_LIBRARIES.map((name) => `${name}: ${wait(REDIS, name)} ms`) : [];
-    const hasFailed = getMedian(benchmark, peer, 'failed calls') > 0;
-    const others = [...libraries, `${peerLabel}: ${hasFailed ? 'times out' : `${wait(benchmark, peer)} ms`}`];
-    return [label, String(rate), `${wait(benchmark, LOCKED)} ms`, others.join('; ')];
+  const rows = BACKENDS.map(({ label, benchmark, peers }) => {
+    const others = Object.entries(peers).map(([name, text]) => {
+      const hasFailed = getMedian(benchmark, name, 'failed calls') > 0;
+      return `${text}: ${hasFailed ? 'times out' : `${wait(benchmark, name)} ms`}`;
+    });
+    return [label, getRate(benchmark), `${wait(benchmark, LOCKED)} ms`, others.join('; ')];
   });
   return formatTable(['Backend', 'Requests per second', LOCKED, 'Other locks on that backend'], rows);
 }

@@ -9,7 +9,7 @@ import { type PlanEntry, scheduleRuns } from './plan.js';
 import { getResultFile, readResult, type Result, writeResult } from './results.js';
 
 interface PageOptions {
-  readonly getBenchmark: (name: string, otherBuild: string | undefined) => Benchmark;
+  readonly getBenchmark: (name: string) => Benchmark;
   readonly scale: Scale;
   /** Keep the runs that are already saved for this commit and this machine. */
   readonly resume: boolean;
@@ -24,8 +24,8 @@ export function createPageTasks(entries: readonly PlanEntry[], { getBenchmark, s
     if (result?.commit === commit && result.machine === machine && result.rounds === rounds) saved.set(name, result);
   }
 
-  const measureRun = async ({ name, only, rounds, seconds, otherBuild, packages }: PlanEntry): Promise<void> => {
-    const bench = getBenchmark(name, otherBuild);
+  const measureRun = async ({ name, only, rounds, seconds, packages }: PlanEntry): Promise<void> => {
+    const bench = getBenchmark(name);
     // Discard the versions that a failed benchmark has recorded.
     takeVersions();
     const rows = await measureCases(bench, { rounds, only, scale: { ...scale, ms: seconds * 1000 } });

@@ -1,8 +1,7 @@
 import { ADVISORY_LOCKS, IN_DATABASE, ROW_LOCK, SET_NX, WITH_TYPEORM } from '../sql/fenced/case-names.js';
 import { ENGINE_NAMES } from '../sql/support/cases.js';
 import { formatRatio, formatTable, formatValue } from '../support/format.js';
-import { getLabel } from '../support/samples.js';
-import { getCase, getMedian, getRatio, LOCKED } from './comparisons.js';
+import { getMedian, getRatio, LOCKED } from './comparisons.js';
 import { readResult } from './results.js';
 
 const ROUND_TRIPS = 'fence-round-trips';
@@ -13,23 +12,21 @@ const SUBJECTS = {
   [IN_DATABASE]: '**pool, database lock**',
 };
 
-function renderSales(workload: 'busy' | 'new', columns: readonly string[]): string {
-  const metric = `${workload}: sales/s`;
-  const rows = ENGINES.flatMap((engine) => {
-    const benchmark = `${engine}-sale`;
-    const peers = [ROW_LOCK, ADVISORY_LOCKS[engine], SET_NX];
-    const values = (name: string): string[] =>
-      columns.map((column) => formatValue(getMedian(benchmark, name, `${workload}: ${column}`)));
-    const label = (name: string): string => getLabel({ ...getCase(benchmark, name), case: `\`${name}\`` });
-    return [
-      ...peers.map((name) => [label(name), ...values(name), ...peers.map(() => '')]),
-      ...Object.entries(SUBJECTS).map(([subject, text]) => [
-        ...[text, ...values(subject)],
-        ...peers.map((baseline) => formatRatio(getRatio({ benchmark, subject, baseline, metric }))),
-      ]),
-    ].map((cells, i) => [i === 0 ? ENGINE_NAMES[engine] : '', ...cells]);
+function renderSales(engine: (typeof ENGINES)[number]): string {
+  const benchmark = `${engine}-sale`;
+  const peers = [ROW_LOCK, ADVISORY_LOCKS[engine], SET_NX].map((name) => [name, `\`${name}\``] as const);
+  const rows = [...peers, ...Object.entries(SUBJECTS)].map(([subject, label]) => {
+    const value = (metric: string): string => formatValue(getMedian(benchmark, subject, metric));
+    const rate = (metric: string): string[] => [
+      value(metric),
+      subject === ROW_LOCK ? '' : formatRatio(getRatio({ benchmark, subject, baseline: ROW_LOCK, metric })),
+    ];
+    return [label, value('new: round trips'), ...rate('busy: sales/s'), ...rate('new: sales/s')];
   });
-  return formatTable(['database', 'lock', ...columns, 'to `FOR UPDATE`', 'to the advisory lock', 'to `SET NX`'], rows);
+  return formatTable(
+    [ENGINE_NAMES[engine], 'round trips', 'one product, sales/s', 'ratio', 'new products, sales/s', 'ratio'],
+    rows,
+  );
 }
 
 function renderAddedTrips(): string {
@@ -49,8 +46,7 @@ export function renderSaleBlocks(): Record<string, string> {
   );
   return {
     'sale-delay': `Through the proxy, \`SELECT 1\` takes ${times.join(' and ')}.`,
-    'sale-busy': renderSales('busy', ['round trips', 'serial', 'sales/s']),
-    'sale-new': renderSales('new', ['round trips', 'sales/s']),
+    sales: ENGINES.map(renderSales).join('\n\n'),
     [ROUND_TRIPS]: renderAddedTrips(),
   };
 }

@@ -1,9 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { renderBlocks } from './blocks.js';
-import { renderChart } from './chart.js';
-import { SCENARIOS } from './comparisons.js';
 import { formatFiles } from './environment.js';
-import { renderLoadChart } from './load-chart.js';
 
 const PAGES = ['docs/reference/performance.md', 'README.md'];
 const BLOCK = /(<!-- benchmark ([\w-]+) -->).*?(<!-- \/benchmark \2 -->)/gs;
@@ -17,12 +14,7 @@ export function renderFiles(): Record<string, string> {
       if (block === undefined) throw new Error(`${page} has a marker for the unknown block "${name}".`);
       return [start, block, end].join('\n\n');
     });
-  return {
-    ...Object.fromEntries(PAGES.map((page) => [page, fill(page)])),
-    'docs/images/performance-load.svg': renderLoadChart(),
-    'docs/images/performance-uncontended.svg': renderChart(SCENARIOS.uncontended),
-    'docs/images/performance-hot-key.svg': renderChart(SCENARIOS['hot-key']),
-  };
+  return Object.fromEntries(PAGES.map((page) => [page, fill(page)]));
 }
 
 export function writePage(): void {

@@ -132,9 +132,7 @@ export function sqlSale(engine: SqlEngine): Benchmark {
     cases: {
       [ROW_LOCK]: measure({ lock: 'row' }),
       [ADVISORY_LOCKS[engine]]: measure({ lock: 'advisory' }),
-      [SET_NX]: Object.fromEntries(
-        [1, 10].map((retryMs) => [`${String(retryMs)} ms`, measure({ lock: 'SET NX', retryMs })]),
-      ),
+      [SET_NX]: { '10 ms': measure({ lock: 'SET NX', retryMs: 10 }) },
       [NESTJS_LOCKED]: measure({ lock: 'fenced', client: 'pool', backend: 'redis' }),
       [WITH_TYPEORM]: measure({ lock: 'fenced', client: 'TypeORM', backend: 'redis' }),
       [IN_DATABASE]: measure({ lock: 'fenced', client: 'pool', backend: 'database' }),
