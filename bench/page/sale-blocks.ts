@@ -41,11 +41,7 @@ function renderAddedTrips(): string {
 }
 
 export function renderSaleBlocks(): Record<string, string> {
-  const times = ENGINES.map(
-    (engine) => `${formatValue(getMedian(`${engine}-sale`, ROW_LOCK, 'SELECT 1, ms'))} ms on ${ENGINE_NAMES[engine]}`,
-  );
   return {
-    'sale-delay': `Through the proxy, \`SELECT 1\` takes ${times.join(' and ')}.`,
     sales: ENGINES.map(renderSales).join('\n\n'),
     [ROUND_TRIPS]: renderAddedTrips(),
   };

@@ -17,25 +17,23 @@ export const METHOD = `## How a run works
 Four processes, each with two callers, compete for two keys. Most calls take an exclusive lock; some take a shared lock
 or a semaphore permit. Each process connects through its own TCP proxy, except on SQLite and on replicated servers. The
 harness injects one kind of fault repeatedly, at random times that a seed determines. The processes record every request
-and result on a shared monotonic clock. The seed does not control the operating system's scheduling, so the counts vary
-between runs.
+and result on a shared monotonic clock. Scheduling makes the counts vary between runs.
 
 Except in the queue runs, leases last from 150 ms to 2 s, so that faults outlast them.
 
 ### Queue runs
 
-On Redis, PostgreSQL and MariaDB, a release reserves the key for the next waiter with a provisional grant. The grant
-lasts up to 5 s on Redis and 2.5 s on SQL. Short leases do not exercise this mechanism, so F70 to F74 use the default
-lease of 10 s and four callers per process.
+On Redis, PostgreSQL and MariaDB, a release reserves the key for the next waiter, for up to 5 s on Redis and 2.5 s on SQL.
+Short leases do not exercise this, so F70 to F74 use the default lease of 10 s and four callers per process. Each fault
+starts when a process has just received one key from the queue and still waits for the other. It outlasts the
+reservation by 1 s, and no lease may be lost.
 
-Each fault starts when a process has just received one key from the queue and still waits for the other key. The fault
-lasts 1 s longer than the provisional grant, and no lease may be lost. The harness also reads the queue on the server.
-It counts a **handoff** when a waiter that it saw in the queue is granted a key that another process held before. A run
+A **handoff** is a grant to a waiter that the harness saw in the server's queue, after another process held the key. A run
 with fewer than ${MIN_HANDOFFS} handoffs fails.`;
 
 export const FAULT_LIST = `## Injected faults
 
-Select a fault by passing its ID or its name to \`--fault\`.
+Pass an ID or a name to \`--fault\`.
 [Separate specs](fault-results.md#faults-covered-by-separate-specs) cover the other IDs in the picture.`;
 
 export const FAULT_NOTES = `F44 and F45 depend on the backend. All other faults use a single server.
@@ -74,8 +72,8 @@ export const RULES = `## Rules
 A run is never retried, and a stall of the test machine never excuses a safety violation. Only timing checks make
 allowances:
 
-- A lost lease or an unexpected error is excused only if the kernel, the harness process or a CPU watcher measured a
-  stall. A CPU watcher is an idle process that is pinned to one CPU and records when its timer fires late.
+- A lost lease or an unexpected error is excused only if the kernel, the harness process or an idle process that is
+  pinned to a CPU measured a stall.
 - The time limits of *waiting* and *signal* exclude time in which the caller's event loop did not run. *blocking* checks
   that time separately.
 - A stall of the harness process extends the time limits of *recovery* and *residue* by up to ${MAX_EXTENSION_MS / 1_000} s.
@@ -93,14 +91,12 @@ saw no violation.
   lease of it, and the second grant follows the fault and has the larger token. Fenced writes stay safe.
 - **ZooKeeper loses all its data** (F41). Its transaction IDs are the fencing tokens, and they restart from zero. The
   fencing check rejects new holders until you call \`resetFence\`, and a reused token can admit a stale holder. The
-  checker does not compare tokens across the restart, and accepts lost fenced writes in this cell.
-- **A slow network can cost a holder its lease on MongoDB and Cassandra** (F25). A renewal that conflicts with the write
-  of a waiter takes several round trips, so these backends need a
+  checker accepts smaller tokens and lost fenced writes in this cell.
+- **A slow network can cost a holder its lease on MongoDB and Cassandra** (F25). These backends need a
   [lease of 30 round trips](../guides/custom-backends.md#limits), and the fault leaves only 6. The checker accepts lost
   leases in these cells. The holder must still be notified in time, and holders must not overlap.
 - **A call with \`wait: 0\` can take four operation timeouts on MongoDB** while the primary does not respond (F45),
-  because a write that times out is followed by a read. The checker accepts that time instead of two timeouts, and only
-  for such calls.
+  because a write that times out is followed by a read.
 
 The harness does not inject F46 and F53 on MongoDB and Cassandra, but the first limit applies to them too. Their leases
 also depend on the servers' clocks: see [MongoDB](../backends/mongodb.md) and
@@ -119,6 +115,5 @@ npm run faults -- --all --compare --report                             # everyth
 \`npm run test:faults\` runs each fault briefly. \`npm run test:all\` runs the whole matrix, with the seed in \`LOCKED_SEED\`
 (default: 1). A failed run prints the command that reproduces it.
 
-On committed code, \`npm run test:all\`, \`--compare\` and runs with \`--report\` store their results in \`.tmp/faults\`.
-\`npm run faults -- --report\` generates this page from the stored results of the current \`lib/\`, and never mixes in
-results of other library code. A cell that is measured again after a failure is listed in the summary.`;
+The page never mixes results of different library code, and its summary lists any cell that was measured again after a
+failure.`;
