@@ -32,7 +32,7 @@ describe.each(['sqlite', 'redis', 'postgres', 'mariadb'] as const)('%s: client c
     await backend.stop();
   });
 
-  it.each([HOUR, -HOUR])('R17, F08: times leases by the backend clock at a skew of %d ms', async (offsetMs) => {
+  it.each([HOUR, -HOUR])('F08: times leases by the backend clock at a skew of %d ms', async (offsetMs) => {
     const key = `by ${offsetMs}`;
     const held = await accurate.acquire(key);
     await withClockOffset(offsetMs, async () => {

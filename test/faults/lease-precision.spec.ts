@@ -27,7 +27,7 @@ describe.each(['sqlite', 'redis', 'postgres', 'mariadb'] as const)('%s: lease pr
     ['with a fractional number of ms', 3_333.4, 0.1],
     ['under 1 s that starts late in a second', 900.5, 0.9],
     ['under 1 s that starts early in a second', 900.5, 0.05],
-  ])('R19: a lease %s lasts as long as requested, and no longer', async (key, leaseMs, fractionOfSecond) => {
+  ])('a lease %s lasts as long as requested, and no longer', async (key, leaseMs, fractionOfSecond) => {
     await pause((SECOND_MS * (1 + fractionOfSecond) - (Date.now() % SECOND_MS)) % SECOND_MS);
     const before = Date.now();
     const hold = (await backend.acquire(createAcquireRequest({ key, leaseMs }))) as Hold;

@@ -31,7 +31,7 @@ describe('a process that was blocked while the backend replied', () => {
     for (const end = performance.now() + ms; performance.now() < end;);
   };
 
-  test('R14: receives its grant although the wait timeout passed during the pause', async () => {
+  test('receives its grant although the wait timeout passed during the pause', async () => {
     await fixture.admin.call('CLIENT', 'PAUSE', String(REPLY_DELAY_MS), 'ALL');
     const acquiring = locker.acquire(key, { wait: 2 * REPLY_DELAY_MS, lease: 60_000 });
     await blockEventLoop(15 * REPLY_DELAY_MS);
@@ -40,7 +40,7 @@ describe('a process that was blocked while the backend replied', () => {
     expect(await lease.release()).toEqual({ released: true });
   });
 
-  test('R14: reports a wait timeout for a busy key, not an unresponsive backend', async () => {
+  test('reports a wait timeout for a busy key, not an unresponsive backend', async () => {
     const held = await fixture.locker().acquire(key, { lease: 60_000 });
     await fixture.admin.call('CLIENT', 'PAUSE', String(REPLY_DELAY_MS), 'ALL');
     const acquiring = locker.acquire(key, { wait: 2 * REPLY_DELAY_MS });

@@ -44,7 +44,7 @@ export class BackendOracle implements CallObserver {
 
   onSent({ operation, owner = '' }: Call): void {
     if (operation === 'renew' && this.#endedOwners.has(owner))
-      this.report.addViolation('R02: a hold was renewed after its release or loss');
+      this.report.addViolation('a hold was renewed after its release or loss');
     if (operation === 'release') this.#endedOwners.add(owner);
   }
 

@@ -76,7 +76,7 @@ export class CallTracker<Client extends ModelClient> {
     this.#end(call);
     this.report.count('granted');
     if (call.abortController.signal.aborted)
-      this.report.addViolation('R26: a call was granted a lease after it was aborted');
+      this.report.addViolation('a call was granted a lease after it was aborted');
   }
 
   onFailed(call: Call<Client>, error: unknown): void {

@@ -61,7 +61,7 @@ export class LeaseChecker {
     if (isHandedOver && !this.#passesAssertHeld(tracked))
       this.report.addViolation(`${key}: a local handover produced a lease that fails assertHeld()`);
     if (grant.deadline - client.clock.mono() < options.lease / 2)
-      this.report.addViolation(`R06: ${key}: a lease was granted with less than half of its time left`);
+      this.report.addViolation(`${key}: a lease was granted with less than half of its time left`);
     for (const other of this.live) {
       if (other.lease.storeKey === key && !this.#isExempt(other) && this.#appearsValid(other)) {
         this.report.addViolation(
@@ -81,7 +81,7 @@ export class LeaseChecker {
       const { client, lease, grant } = tracked;
       const { storeKey: key } = lease;
       if (lease.remainingMs > 0 && client.clock.mono() + lease.remainingMs > grant.deadline) {
-        this.report.addViolation(`R17: ${key}: remainingMs exceeds the deadline that the backend returned`);
+        this.report.addViolation(`${key}: remainingMs exceeds the deadline that the backend returned`);
       }
       if (client.isRunning && lease.remainingMs > 0 && !this.#passesAssertHeld(tracked))
         this.report.addViolation(`${key}: remainingMs is positive although assertHeld() throws`);

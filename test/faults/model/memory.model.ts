@@ -123,7 +123,7 @@ export class MemoryModel extends ModelRunner<MemoryClient, MemoryTrackedLease> {
       const owner = this.oracle.getStates(key).getCertainOwner(this.clock.mono());
       if (owner === undefined || isClosing || this.oracle.isStray(owner)) continue;
       if (!backend.calls.some((call) => call.owner === owner)) continue;
-      this.report.addViolation(`R07: ${key}: an unused hold was not released`);
+      this.report.addViolation(`${key}: an unused hold was not released`);
     }
   }
 

@@ -14,7 +14,7 @@ describe('redis: waiters are cut off from the server', () => {
 
   afterEach(() => fixture.stop());
 
-  it('R09: serves the waiter behind them within one waiter TTL', async () => {
+  it('serves the waiter behind them within one waiter TTL', async () => {
     const holder = await fixture.locker().acquire('order', { ...OPTIONS, lease: 60_000 });
     const proxy = await fixture.proxy();
     for (let i = 0; i < CUT_OFF_WAITERS; i++) {

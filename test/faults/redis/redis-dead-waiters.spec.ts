@@ -11,7 +11,7 @@ const PROCESSES = 4;
 const PER_PROCESS = 250;
 
 /** Processes with hundreds of waiters each are killed, and leave their queue entries behind. */
-describe('F60, R09, R16: redis: kill -9 of 1,000 waiters', () => {
+describe('F60: redis: kill -9 of 1,000 waiters', () => {
   let fixture: RedisFixture;
 
   beforeEach(async () => {

@@ -27,7 +27,7 @@ describe('redis: failover to a lagging replica', () => {
     await master.stop();
   });
 
-  it('R05, F43: two holders can overlap briefly, and the later one has the larger token', async () => {
+  it('F43: two holders can overlap briefly, and the later one has the larger token', async () => {
     const [before, after] = lockers as [Locker, Locker];
     const replicatedToken = await before.using('order', { handOver: false }, ({ token }) => token);
     await pollUntil('the replica has received the first grant and its release', () =>

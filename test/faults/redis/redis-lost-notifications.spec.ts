@@ -11,7 +11,7 @@ const WAITERS = 4;
 const OPTIONS = { lease: LEASE_MS, wait: 20_000 };
 
 /** A lost notification delays a waiter, but never costs it the grant. */
-describe('F28, R08: redis: lost notifications', () => {
+describe('F28: redis: lost notifications', () => {
   let fixture: RedisFixture;
   let proxy: TcpProxy;
   let lockers: Locker[];

@@ -53,7 +53,7 @@ describe('redis: kill -9 of the server', () => {
     next.assertHeld();
   });
 
-  it('R10: with its data lost: the holder is notified, the waiter gets the key, and tokens grow', async () => {
+  it('with its data lost: the holder is notified, the waiter gets the key, and tokens grow', async () => {
     const lease = await holder.acquire('order', OPTIONS);
     const loss = untilAborted(lease);
     const waiting = acquireEventually(fixture.locker(), 'order');
@@ -68,7 +68,7 @@ describe('redis: kill -9 of the server', () => {
     expect(await fixture.getToken('order')).toBe(next.token);
   });
 
-  it('R29: scripts are flushed repeatedly without affecting any caller', async () => {
+  it('scripts are flushed repeatedly without affecting any caller', async () => {
     const flushTimer = setInterval(() => void fixture.admin.script('FLUSH'), 1);
     const lockers = [holder, fixture.locker(), fixture.locker()];
     const tokens: bigint[] = [];

@@ -26,7 +26,7 @@ function expectCleanExit({ waiterCode, lossReason, exitMs, delayMs }: Report): v
   expect(exitMs).toBeLessThan(MAX_EXIT_MS + delayMs);
 }
 
-describe('R28: the process exits within a second of closing an application with a holder and a waiter', () => {
+describe('the process exits within a second of closing an application with a holder and a waiter', () => {
   it('on the memory backend', async () => expectCleanExit(await closeAppOn('memory:?singleProcess=true')));
 
   it.each(DEDICATED_BACKEND_NAMES)(

@@ -56,7 +56,7 @@ function expectNoLeaks(report: Report): void {
   expect(report.bytesPerCycle).toBeLessThan(MAX_BYTES_PER_CYCLE);
 }
 
-describe(`F61, R15, R16: ${CYCLES} cycles of acquiring, waiting, aborting and losing locks leak nothing`, () => {
+describe(`F61: ${CYCLES} cycles of acquiring, waiting, aborting and losing locks leak nothing`, () => {
   const timeoutMs = 60_000 + CYCLES * MS_PER_CYCLE * ATTEMPTS;
 
   it('on the memory backend', async () => expectNoLeaks(await runCycles('memory:?singleProcess=true')), timeoutMs);

@@ -200,7 +200,7 @@ describe('postgres: waking waiters', () => {
     await lease.release();
   });
 
-  describe('R21: behind PgBouncer in transaction mode', () => {
+  describe('behind PgBouncer in transaction mode', () => {
     let bouncer: Awaited<ReturnType<typeof startPgBouncer>>;
 
     beforeAll(async () => {

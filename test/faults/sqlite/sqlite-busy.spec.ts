@@ -19,7 +19,7 @@ const WRITER = `
 /**
  * The drivers wait synchronously, so the backend must wait for other writers itself, without blocking the event loop.
  */
-describe.each(SQLITE_ENGINES)('F52, R27: sqlite on %s: another program keeps the file locked', (engine) => {
+describe.each(SQLITE_ENGINES)('F52: sqlite on %s: another program keeps the file locked', (engine) => {
   let file: LockFile;
   let writer: ChildProcess | undefined;
 

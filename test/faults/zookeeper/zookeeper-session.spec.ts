@@ -42,7 +42,7 @@ describe('zookeeper: the session', () => {
     expect(await lease.release()).toEqual({ released: true });
   });
 
-  it('R04: keeps a lease suspect while no server replies, and loses it before the session can expire', async () => {
+  it('keeps a lease suspect while no server replies, and loses it before the session can expire', async () => {
     const lease = await locker.acquire(key);
     const since = performance.now();
     proxy.refuse();

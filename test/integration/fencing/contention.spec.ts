@@ -72,7 +72,7 @@ describe.each(['postgres', 'mariadb'] as const)('concurrent fenced transactions 
     expect(await readSold(dataSource, id)).toBe(100);
   });
 
-  it('R20: a missing fence row is created without a deadlock when many transactions need it concurrently', async () => {
+  it('a missing fence row is created without a deadlock when many transactions need it concurrently', async () => {
     const { id, key } = await createStock(dataSource);
     const lease = await createLocker().acquire(key);
     const errors: string[] = [];

@@ -243,7 +243,7 @@ describe('LockModule', () => {
 });
 
 describe('shutdown', () => {
-  it('R24: shortens waits, then rejects new callers, waits for holders, and closes the backend last', async () => {
+  it('shortens waits, then rejects new callers, waits for holders, and closes the backend last', async () => {
     const events: string[] = [];
     const inner = memory();
     const backend: LockBackend = Object.assign(Object.create(inner) as LockBackend, {

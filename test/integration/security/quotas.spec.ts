@@ -22,7 +22,7 @@ class Shop {
   }
 }
 
-describe('F62, R15: default quotas limit the held keys and waiters of a process', () => {
+describe('F62: default quotas limit the held keys and waiters of a process', () => {
   it(`allows ${MAX_HELD} held keys and rejects the next`, async () => {
     const locker = new Locker(memory());
     const leases = await Promise.all(createKeys(MAX_HELD).map((key) => locker.acquire(key)));

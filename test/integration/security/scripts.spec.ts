@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 const DECLARED_KEY = /^(lock|floor|queue|waiters|key|KEYS\[k\])$/;
 const KEYLESS_COMMANDS = new Set(['TIME', 'PUBLISH']);
 
-describe('R22: the Lua script', () => {
+describe('the Lua script', () => {
   it('is built once when the module loads, from its own parts and two constants only', async () => {
     const readInterpolations = async (file: string): Promise<(string | undefined)[]> => {
       const text = await readFile(`lib/backends/redis/lua/${file}`, 'utf8');

@@ -34,13 +34,7 @@ describe('the catalogue of mutants', () => {
     },
   );
 
-  it.each(BUGS)('%s has a mutant that is killed by a test with that ID', (bug) => {
-    const own = MUTANTS.filter(({ id }) => id.startsWith(bug));
-    expect(own).not.toEqual([]);
-    for (const { pattern } of own) expect(pattern).toContain(bug);
-  });
-
-  it.each(TUTORIALS)('%s has a mutant', (fault) => {
-    expect(MUTANTS.map(({ id }) => id)).toContain(fault);
+  it.each([...BUGS, ...TUTORIALS])('%s has a mutant', (bug) => {
+    expect(MUTANTS.map(({ id }) => id)).toContain(bug);
   });
 });

@@ -46,7 +46,7 @@ describe('memory()', () => {
     expect(await next.renew?.(2_000)).toBe(1_000 + 500 + 2_000 - 20);
   });
 
-  it('R17: expires leases by monotonic time only', async () => {
+  it('expires leases by monotonic time only', async () => {
     const clock = new FakeClock();
     const backend = memory({ clock });
     await acquireHold(backend, 'k');
@@ -72,7 +72,7 @@ describe('memory()', () => {
     expect(after.first).toBe(before.first + 3n);
   });
 
-  it('R16: removes expired keys that are never requested again', async () => {
+  it('removes expired keys that are never requested again', async () => {
     const clock = new FakeClock();
     const backend = new MemoryBackend(clock);
     for (let i = 0; i < 10_000; i++) {

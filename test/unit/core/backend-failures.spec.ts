@@ -7,7 +7,7 @@ describe('waiting while the backend fails', () => {
   let fixture: Fixture;
   beforeEach(() => (fixture = new Fixture()));
 
-  test('R08: failed or missing wake-up notifications delay a waiter by at most about a third of the lease', async () => {
+  test('failed or missing wake-up notifications delay a waiter by at most about a third of the lease', async () => {
     for (const fault of [
       fails(new Error('no notifications')),
       () => Promise.reject(new Error('connection lost')),
@@ -24,7 +24,7 @@ describe('waiting while the backend fails', () => {
     }
   });
 
-  test('R14: reports a backend error, not a timeout, if the backend never replied during a short wait', async () => {
+  test('reports a backend error, not a timeout, if the backend never replied during a short wait', async () => {
     fixture.backend.always.acquire = blackhole;
     const waiting = watch(fixture.locker.acquire('k', { wait: '1s' }));
     await fixture.clock.advance(1_100);
@@ -36,7 +36,7 @@ describe('waiting while the backend fails', () => {
     expect(fixture.backend.count('abandon')).toBe(1);
   });
 
-  test('R14: reports a timeout if the backend replied busy and only its last reply is late', async () => {
+  test('reports a timeout if the backend replied busy and only its last reply is late', async () => {
     await fixture.createLocker().acquire('k');
     fixture.backend.next.acquire = [undefined, blackhole];
     const waiting = watch(fixture.locker.acquire('k', { wait: '1s' }));
@@ -84,7 +84,7 @@ describe('waiting while the backend fails', () => {
     },
   );
 
-  test('R14: reports a backend error to a caller that arrived after the last reply', async () => {
+  test('reports a backend error to a caller that arrived after the last reply', async () => {
     await fixture.createLocker().acquire('k');
     fixture.backend.next.acquire = [undefined, blackhole];
     const first = watch(fixture.locker.acquire('k', { wait: '5s' }));
@@ -142,7 +142,7 @@ describe('waiting while the backend fails', () => {
     },
   );
 
-  test('R14: retries transient errors for two seconds, or until `wait` expires', async () => {
+  test('retries transient errors for two seconds, or until `wait` expires', async () => {
     const transientError = new LockBackendError('connection lost', { outcome: 'not-applied', transient: true });
     fixture.backend.next.acquire = [fails(transientError), fails(transientError)];
     const waiting = watch(fixture.locker.acquire('k', { wait: '1s' }));
@@ -160,7 +160,7 @@ describe('waiting while the backend fails', () => {
     expect(fixture.backend.count('acquire')).toBeLessThan(80);
   });
 
-  test('R14: reports a backend error if a permanent error follows a busy reply', async () => {
+  test('reports a backend error if a permanent error follows a busy reply', async () => {
     await fixture.createLocker().acquire('k');
     fixture.backend.next.acquire = [undefined, fails(new Error('boom'))];
     const waiting = watch(fixture.locker.acquire('k'));

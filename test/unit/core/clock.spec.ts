@@ -10,7 +10,7 @@ import { gate, listenForWarnings, Fixture } from './support/fixture.js';
 const countTimers = (): number => process.getActiveResourcesInfo().filter((name) => name === 'Timeout').length;
 
 describe('systemClock', () => {
-  test('R30: does not fire a timer longer than 2^31 − 1 ms immediately', async () => {
+  test('does not fire a timer longer than 2^31 − 1 ms immediately', async () => {
     const warnings = listenForWarnings();
     let fired = false;
     const timer = systemClock.setTimer(() => (fired = true), 2 ** 40);
@@ -34,7 +34,7 @@ describe('systemClock', () => {
     }
   });
 
-  test('R17: keeps monotonic time when the wall clock jumps', () => {
+  test('keeps monotonic time when the wall clock jumps', () => {
     const before = systemClock.mono();
     const { now } = Date;
     Date.now = () => now() + 3_600_000;
@@ -45,14 +45,14 @@ describe('systemClock', () => {
     }
   });
 
-  test('R30: renews the longest lease about three times per lease, not in a hot loop', async () => {
+  test('renews the longest lease about three times per lease, not in a hot loop', async () => {
     const fixture = new Fixture();
     await fixture.locker.acquire('k', { lease: '24h' });
     await fixture.clock.advance(86_400_000);
     expect(fixture.backend.count('renew')).toBeLessThanOrEqual(4);
   });
 
-  test('R28: keeps the process alive for a waiter, but not for a held or released lease', async () => {
+  test('keeps the process alive for a waiter, but not for a held or released lease', async () => {
     const before = countTimers();
     const backend = new FaultyBackend(systemClock);
     const renewed = gate();

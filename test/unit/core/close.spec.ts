@@ -14,7 +14,7 @@ describe('shutdown', () => {
     expect(warnings.seen).toEqual([]);
   });
 
-  test('R24, F10: rejects waiters and new callers immediately, and lets holders finish and release', async () => {
+  test('F10: rejects waiters and new callers immediately, and lets holders finish and release', async () => {
     const open = gate();
     const work = watch(fixture.locker.using('k', () => open.opened.then(() => 'done')));
     await fixture.settle();
@@ -151,7 +151,7 @@ describe('shutdown', () => {
     expect(fixture.clock.pendingTimers).toBe(0);
   });
 
-  test('R26: releases an in-flight grant before closing the backend', async () => {
+  test('releases an in-flight grant before closing the backend', async () => {
     fixture.backend.next.acquire = [delayRequest(500)];
     const waiting = watch(fixture.locker.acquire('k'));
     await fixture.settle();

@@ -21,7 +21,7 @@ describe('lease expiry, loss and release', () => {
     expect(lease.remainingMs).toBe(0);
   });
 
-  test('R03: a loss has the renewal error as its cause, unless a later renewal succeeded', async () => {
+  test('a loss has the renewal error as its cause, unless a later renewal succeeded', async () => {
     const refused = new Error('refused');
     const lease = await fixture.locker.acquire('k');
     fixture.backend.always.renew = fails(refused);
@@ -67,7 +67,7 @@ describe('lease expiry, loss and release', () => {
     expect(two.signal.aborted).toBe(true);
   });
 
-  test('R23, F02, F03: after a process pause, assertHeld() throws immediately, before any timer has fired', async () => {
+  test('F02, F03: after a process pause, assertHeld() throws immediately, before any timer has fired', async () => {
     const lease = await fixture.locker.acquire('k');
     fixture.clock.block(LEASE.safe - 1);
     lease.assertHeld();
@@ -106,7 +106,7 @@ describe('lease expiry, loss and release', () => {
     expect(next.token).toBeGreaterThan(stale.token);
   });
 
-  test('R23, F03: renews late and keeps the lease if the event loop unblocks before the safety margin', async () => {
+  test('F03: renews late and keeps the lease if the event loop unblocks before the safety margin', async () => {
     const lease = await fixture.locker.acquire('k');
     fixture.clock.block(LEASE.safe - 100);
     await fixture.clock.advance(0);
@@ -114,14 +114,14 @@ describe('lease expiry, loss and release', () => {
     expect(lease.remainingMs).toBe(LEASE.safe);
   });
 
-  test('R06: the deadline counts from before the request was sent, not from the reply', async () => {
+  test('the deadline counts from before the request was sent, not from the reply', async () => {
     fixture.backend.next.acquire = [delayReply(1_500)];
     const pending = watch(fixture.locker.acquire('k'));
     await fixture.clock.advance(1_500);
     expect(pending.value?.remainingMs).toBe(LEASE.safe - 1_500);
   });
 
-  test('R06, F25: a grant with less than half of its lease left is released and never reaches the caller', async () => {
+  test('F25: a grant with less than half of its lease left is released and never reaches the caller', async () => {
     fixture.backend.next.acquire = [delayReply(120)];
     const late = watch(fixture.locker.acquire('k', { lease: '200ms', wait: '1s' }));
     await fixture.clock.advance(119);
@@ -176,7 +176,7 @@ describe('lease expiry, loss and release', () => {
     expect(fixture.backend.count('release')).toBe(0);
   });
 
-  test('R02: no renewal follows a release, and an in-flight renewal has no effect', async () => {
+  test('no renewal follows a release, and an in-flight renewal has no effect', async () => {
     fixture.backend.always.renew = delayReply(1_000);
     const lease = await fixture.locker.acquire('k');
     while (fixture.backend.count('renew') === 0) await fixture.clock.advance(100);
@@ -233,7 +233,7 @@ describe('lease expiry, loss and release', () => {
     expect(await lease.release()).toEqual({ released: false, reason: 'taken' });
   });
 
-  test('R03: an abort listener fires even if `lease.signal` is read again after it was added', async () => {
+  test('an abort listener fires even if `lease.signal` is read again after it was added', async () => {
     const lease = await fixture.locker.acquire('k');
     fixture.backend.always.renew = blackhole;
     let aborts = 0;
@@ -243,7 +243,7 @@ describe('lease expiry, loss and release', () => {
     expect(aborts).toBe(1);
   });
 
-  test('R03: a running callback learns of a loss through its signal', async () => {
+  test('a running callback learns of a loss through its signal', async () => {
     fixture.backend.always.renew = replyLost;
     const aborted = gate();
     const done = watch(

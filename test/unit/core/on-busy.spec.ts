@@ -39,7 +39,7 @@ describe('onBusy', () => {
     expect(await failure(fixture.locker.using('taken', { wait: 0, onBusy: throwing }, mustNotRun))).toBe(handlerError);
   });
 
-  test('R14: does not treat a backend error, an abort or an invalid key as busy', async () => {
+  test('does not treat a backend error, an abort or an invalid key as busy', async () => {
     const onBusy = 'skip';
     fixture.backend.next.acquire = [fails(new Error('down'))];
     expect(await failure(fixture.locker.using('free', { onBusy }, mustNotRun))).toMatchObject({ code: 'LOCK_BACKEND' });

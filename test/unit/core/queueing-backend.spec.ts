@@ -41,7 +41,7 @@ describe('a backend with its own queue', () => {
     await new Promise((resolve) => setImmediate(resolve));
   });
 
-  test('R14: does not report a backend error as busy', async () => {
+  test('does not report a backend error as busy', async () => {
     backend.next.acquire = [fails(new Error('boom'))];
     const waiting = watch(locker.acquire('k'));
     await fixture.settle();
@@ -67,7 +67,7 @@ describe('a backend with its own queue', () => {
     expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  test('R24: waits for an in-flight release before closing the backend', async () => {
+  test('waits for an in-flight release before closing the backend', async () => {
     backend.next.release = [delayRequest(100)];
     const lease = await locker.acquire('k');
     void lease.release();
@@ -159,7 +159,7 @@ describe('a backend with its own queue', () => {
     expect(await fixture.real.inspect('k')).toEqual([]);
   });
 
-  test('R07, R10: an unanswered cancellation blocks other callers only until the request timeout', async () => {
+  test('an unanswered cancellation blocks other callers only until the request timeout', async () => {
     for (const fault of [blackhole, replyLost]) {
       backend.next.acquire = [fault];
       const waiting = watch(locker.acquire('k', { wait: '1s' }));

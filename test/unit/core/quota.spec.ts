@@ -2,7 +2,7 @@ import { LockQuotaError } from '../../../lib/core/index.js';
 import { failure, NO_LEAKS, Fixture } from './support/fixture.js';
 
 describe('quota', () => {
-  test('R15, F62: limits the number of held keys', async () => {
+  test('F62: limits the number of held keys', async () => {
     const fixture = new Fixture({ quota: { held: 2 } });
     const one = await fixture.locker.acquire('one');
     const two = await fixture.locker.acquire('two');
@@ -16,14 +16,14 @@ describe('quota', () => {
     await fixture.locker.close();
   });
 
-  test('R15: limits the number of held keys under concurrent calls', async () => {
+  test('limits the number of held keys under concurrent calls', async () => {
     const fixture = new Fixture({ quota: { held: 3 } });
     const all = await Promise.allSettled(Array.from({ length: 10 }, (_, i) => fixture.locker.acquire(String(i))));
     expect(all.filter((result) => result.status === 'fulfilled')).toHaveLength(3);
     expect(fixture.locker.counts()).toEqual({ held: 3, waiting: 0 });
   });
 
-  test('R15: does not count a waiter for a locally held key as another key', async () => {
+  test('does not count a waiter for a locally held key as another key', async () => {
     const fixture = new Fixture({ quota: { held: 1 } });
     const first = await fixture.locker.acquire('k');
     const second = fixture.locker.acquire('k');
@@ -31,7 +31,7 @@ describe('quota', () => {
     expect((await second).state).toBe('held');
   });
 
-  test('R15: limits waiters per key and in total, and does not count rejected callers', async () => {
+  test('limits waiters per key and in total, and does not count rejected callers', async () => {
     const fixture = new Fixture({ quota: { waiting: 3, waitingPerKey: 2 } });
     await fixture.createLocker().acquire('a');
     await fixture.createLocker().acquire('b');

@@ -8,7 +8,7 @@ describe('concurrent reentrant calls on one lease', () => {
   let fixture: Fixture;
   beforeEach(() => (fixture = new Fixture()));
 
-  test('R25: run one at a time, in arrival order', async () => {
+  test('run one at a time, in arrival order', async () => {
     const log: string[] = [];
     const createStep = (name: string) => async (): Promise<void> => {
       log.push(`${name}+`);
@@ -22,7 +22,7 @@ describe('concurrent reentrant calls on one lease', () => {
     expect(fixture.backend.count('acquire')).toBe(1);
   });
 
-  test('R25: a reentrant call waits at most `wait`, and is busy immediately with `wait: 0`', async () => {
+  test('a reentrant call waits at most `wait`, and is busy immediately with `wait: 0`', async () => {
     const forever = gate();
     const results = watch(
       fixture.locker.using('k', async () => {
@@ -39,7 +39,7 @@ describe('concurrent reentrant calls on one lease', () => {
     expect(results.value).toMatchObject([undefined, { code: 'LOCK_TIMEOUT' }]);
   });
 
-  test('R25: a waiting reentrant call can be aborted through its own signal', async () => {
+  test('a waiting reentrant call can be aborted through its own signal', async () => {
     const forever = gate();
     const controller = new AbortController();
     const results = watch(

@@ -22,7 +22,7 @@ describe('renewal', () => {
     expect(new Set(intervals).size).toBeGreaterThan(5);
   });
 
-  test('R01: is scheduled from the request that was granted, not from its retry', async () => {
+  test('is scheduled from the request that was granted, not from its retry', async () => {
     const connectionError = new LockBackendError('connection lost', { outcome: 'unknown', transient: true });
     // The first request is granted but its reply is lost. The retry delay is jittered, so run several rounds.
     for (let round = 0; round < 20; round++) {
@@ -36,7 +36,7 @@ describe('renewal', () => {
     }
   });
 
-  test('R01: is retried after a failure, and the lease goes from suspect back to held', async () => {
+  test('is retried after a failure, and the lease goes from suspect back to held', async () => {
     const lease = await fixture.locker.acquire('k');
     fixture.backend.next.renew = [fails(new Error('connection lost')), fails(new Error('connection lost'))];
     await fixture.clock.advance(LATEST_RENEWAL_MS);
@@ -48,7 +48,7 @@ describe('renewal', () => {
     expect(lease.state).toBe('held');
   });
 
-  test('R01: times out after a sixth of the lease and is retried', async () => {
+  test('times out after a sixth of the lease and is retried', async () => {
     const lease = await fixture.locker.acquire('k');
     fixture.backend.next.renew = [blackhole];
     await fixture.clock.advance(LATEST_RENEWAL_MS + renewTimeoutMs(LEASE.ms) + LEASE.ms / 30 + 10);
@@ -85,7 +85,7 @@ describe('renewal', () => {
     }
   });
 
-  test('R13: a renewal that rejects or throws causes no warning or unhandled rejection', async () => {
+  test('a renewal that rejects or throws causes no warning or unhandled rejection', async () => {
     const warnings = listenForWarnings();
     fixture.backend.next.renew = [
       fails(new Error('connection lost')),

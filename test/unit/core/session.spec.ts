@@ -19,7 +19,7 @@ describe('a backend with sessions', () => {
     lease.assertHeld();
   };
 
-  test('R11: loses the lease immediately when the session ends', async () => {
+  test('loses the lease immediately when the session ends', async () => {
     const lease = await locker.acquire('k');
     backend.end();
     expect(lease.signal.reason).toMatchObject({ code: 'LOCK_LOST', reason: 'session' });
@@ -29,13 +29,13 @@ describe('a backend with sessions', () => {
     expect(backend.count('release')).toBe(0);
   });
 
-  test('R11: rejects a grant whose session ended before it arrived', async () => {
+  test('rejects a grant whose session ended before it arrived', async () => {
     backend.end();
     expect(await failure(locker.acquire('k', { wait: 0 }))).toMatchObject({ code: 'LOCK_BACKEND' });
     expect(locker.counts()).toEqual({ held: 0, waiting: 0 });
   });
 
-  test('R04: keeps the lease while the deadline advances, and loses it one safety margin before the last deadline', async () => {
+  test('keeps the lease while the deadline advances, and loses it one safety margin before the last deadline', async () => {
     const lease = await locker.acquire('k');
     for (let i = 0; i < 10; i++) {
       await clock.advance(3_000);

@@ -17,7 +17,7 @@ describe('requests with an unknown outcome', () => {
     expect(warnings.seen).toEqual([]);
   });
 
-  test('F21, R10: an acquire without a reply fails with outcome unknown after the request timeout', async () => {
+  test('F21: an acquire without a reply fails with outcome unknown after the request timeout', async () => {
     fixture.backend.always.acquire = blackhole;
     const waiting = watch(fixture.locker.acquire('k'));
     await fixture.clock.advance(2_000);
@@ -25,7 +25,7 @@ describe('requests with an unknown outcome', () => {
     expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  test('F22, R07: abandons an acquire that was executed but whose reply was lost', async () => {
+  test('F22: abandons an acquire that was executed but whose reply was lost', async () => {
     fixture.backend.next.acquire = [replyLost];
     const waiting = watch(fixture.locker.tryAcquire('k'));
     await fixture.settle();
@@ -84,7 +84,7 @@ describe('requests with an unknown outcome', () => {
     expect(lease.token).toBe(BigInt(Date.UTC(2030, 0, 1)) * 1_000n);
   });
 
-  test('R07: abandons an acquire with an unknown outcome when the last waiter aborts', async () => {
+  test('abandons an acquire with an unknown outcome when the last waiter aborts', async () => {
     fixture.backend.always.acquire = appliedButFails(createConnectionError());
     const controller = new AbortController();
     const waiting = watch(fixture.locker.acquire('k', { signal: controller.signal }));
@@ -136,7 +136,7 @@ describe('requests with an unknown outcome', () => {
     expect(fixture.backend.count('release')).toBe(4);
   });
 
-  test('R18, F24: a repeated release cannot free the next holder’s key', async () => {
+  test('F24: a repeated release cannot free the next holder’s key', async () => {
     fixture.backend.next.release = [appliedButFails(createConnectionError()), fails(createConnectionError())];
     await fixture.locker.using('k', () => 'sold');
     const next = await fixture.createLocker().acquire('k');
@@ -164,7 +164,7 @@ describe('requests with an unknown outcome', () => {
     expect(fixture.clock.pendingTimers).toBe(0);
   });
 
-  test("F05, R12: rethrows the callback's error unchanged, even if the release fails", async () => {
+  test("F05: rethrows the callback's error unchanged, even if the release fails", async () => {
     const callbackError = new Error('no such order');
     for (const fault of [undefined, fails(new Error('down')), blackhole, fails(undefined)]) {
       fixture.backend.next.release = [fault];
@@ -222,7 +222,7 @@ describe('requests with an unknown outcome', () => {
     expect(lease.state).toBe('held');
   });
 
-  test('R18: an abandon never removes the hold of another owner', async () => {
+  test('an abandon never removes the hold of another owner', async () => {
     const theirs = await fixture.createLocker().acquire('k');
     fixture.backend.next.acquire = [fails(new Error('boom'))];
     await failure(fixture.locker.acquire('k'));

@@ -53,7 +53,7 @@ describe('waiting', () => {
     expect(waiting.state).toBe('done');
   });
 
-  test('R08: a release in another process wakes the waiter immediately', async () => {
+  test('a release in another process wakes the waiter immediately', async () => {
     const theirs = await fixture.createLocker().acquire('k');
     const waiting = watch(fixture.locker.acquire('k'));
     await fixture.clock.advance(50);
@@ -101,7 +101,7 @@ describe('waiting', () => {
     expect(getEventListeners(signal, 'abort')).toEqual([]);
   });
 
-  test('R26: an abort while the grant is in flight releases the key', async () => {
+  test('an abort while the grant is in flight releases the key', async () => {
     fixture.backend.next.acquire = [delayReply(100)];
     const controller = new AbortController();
     const waiting = watch(fixture.locker.acquire('k', { signal: controller.signal }));
@@ -115,7 +115,7 @@ describe('waiting', () => {
     expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  test('R14: a wait that expires behind a local holder is a timeout, not a backend error', async () => {
+  test('a wait that expires behind a local holder is a timeout, not a backend error', async () => {
     await fixture.locker.acquire('k', { maxHold: 60 });
     const waiting = watch(fixture.locker.acquire('k', { wait: 11 }));
     // The key is released at 60 ms. The next acquire request is still in flight when the waiter is rejected at 61 ms.
@@ -124,7 +124,7 @@ describe('waiting', () => {
     expect(waiting.error).toMatchObject({ code: 'LOCK_TIMEOUT' });
   });
 
-  test('R26: an abort just after the grant does not affect the lease', async () => {
+  test('an abort just after the grant does not affect the lease', async () => {
     const controller = new AbortController();
     const first = await fixture.locker.acquire('k');
     const waiting = fixture.locker.acquire('k', { signal: controller.signal });

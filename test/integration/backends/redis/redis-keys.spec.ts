@@ -37,7 +37,7 @@ describe('redis: the keys of a lock', () => {
     for (const locker of [one, two, one]) await locker.using('order', OPTIONS, () => undefined);
   }
 
-  it('R22: a script accesses only declared keys, which a cluster needs for routing', async () => {
+  it('a script accesses only declared keys, which a cluster needs for routing', async () => {
     const calls: ScriptCall[] = [];
     const stop = await monitorRedis(fixture.server.adminUrl, (name, args, source) => {
       const count = Number(args[1]);
@@ -54,7 +54,7 @@ describe('redis: the keys of a lock', () => {
     for (const { declared, touched } of calls) expect(declared).toEqual(expect.arrayContaining(touched));
   });
 
-  it('R16: only the token floor remains after a lock is released, and it expires after a day', async () => {
+  it('only the token floor remains after a lock is released, and it expires after a day', async () => {
     await exerciseAllPaths();
     // The record of the last gap expires on its own.
     await pollUntil('only the token floor remains', async () => (await fixture.leftoverKeys()).length === 0);

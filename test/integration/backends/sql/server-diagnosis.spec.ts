@@ -12,7 +12,7 @@ describe.each([
   },
   { engine: 'postgres', diagnose: diagnosePostgres, conflictCodes: ['40001', '40P01', '55P03'] },
 ])('$engine: error diagnosis', ({ diagnose, conflictCodes }) => {
-  it.each(conflictCodes)('R20, F52: classifies %s as a conflict that was not applied and can be retried', (code) => {
+  it.each(conflictCodes)('F52: classifies %s as a conflict that was not applied and can be retried', (code) => {
     const expected = { kind: 'conflict', outcome: 'not-applied' };
     expect(diagnose(createDriverError(code))).toMatchObject(expected);
     expect(diagnose(new QueryFailedError('SELECT 1', [], createDriverError(code)))).toMatchObject(expected);

@@ -14,7 +14,7 @@ describe.each(SQLITE_ENGINES)('sqlite on %s: idle rows', (engine) => {
     await file.remove();
   });
 
-  it('R16: are purged in slices after a day, while held, reserved and recent rows remain', async () => {
+  it('are purged in slices after a day, while held, reserved and recent rows remain', async () => {
     const backend = file.open();
     for (let i = 0; i < 450; i++) await (await acquireOrFail(backend, { key: `idle ${i}` })).release({ used: 1 });
     await acquireOrFail(backend, { key: 'held' });

@@ -5,7 +5,7 @@ import { waitUntilFree, createExclusiveWait } from '../../../../lib/backends/sql
 const HELD = { last: 1n, remainingMs: 3_600_000, wantedMs: 0 };
 
 describe('waitUntilFree()', () => {
-  it('R08: notices a release that happens while the wait marker is being written', async () => {
+  it('notices a release that happens while the wait marker is being written', async () => {
     let wake: (() => void) | undefined;
     let polls = 0;
     const table = {
