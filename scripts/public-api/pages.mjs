@@ -59,9 +59,9 @@ function writeIndex(entryPoints, links) {
   });
   return [
     '# API reference',
-    'Each entry point of the package has one page. If you are new to the package, read [Getting started](../guides/getting-started.md) first.',
+    'Each entry point of the package has one page. If you are new to the package, read the [quick start](../guides/getting-started.md) first.',
     ['| Import from | Contents |', '| --- | --- |', ...rows].join('\n'),
-    'See also [Keys and options](../reference/keys-and-options.md), [Errors](../reference/errors.md) and [Warnings](../reference/warnings.md).',
+    'See also [Options](../reference/keys-and-options.md), [Errors](../reference/errors.md) and [Warnings](../reference/warnings.md).',
   ];
 }
 

@@ -2,10 +2,7 @@ import type { TimerQueue } from '../util/timer-queue.js';
 import type { ClockTimer } from '../util/clock.js';
 import { isLockError, LockBackendError, type LockError } from '../contract/errors.js';
 
-/**
- * Callbacks used instead of a promise, because promises are the largest cost of a lock under AsyncLocalStorage. They
- * must not throw.
- */
+/** Callbacks used instead of a promise, which AsyncLocalStorage would have to track. They must not throw. */
 export interface CallHandlers<T> {
   resolve(value: T): void;
   reject(error: LockError): void;

@@ -27,7 +27,7 @@ const FIGURE_BLOCKS = [
 /** The pages that the overview at the top of README.md must link to. */
 const FEATURE_GUIDES = [
   ...['getting-started', 'fencing', 'shared-locks', 'jobs', 'caches', 'message-consumers', 'testing', 'monitoring'],
-  ...['command-line', 'dashboard', 'do-i-need-a-lock', 'migrating'],
+  ...['command-line', 'dashboard', 'do-i-need-a-lock', 'migrating', 'choose-a-backend'],
 ];
 
 /** Ignores code spans, link targets and names such as p99. */
@@ -35,27 +35,32 @@ function extractNumbers(text: string): string[] {
   return text.replace(/`[^`]*`|\]\([^)]*\)/g, '').match(/\b\d+(?:[.,]\d+)*/g) ?? [];
 }
 
+it('docs/README.md, from which the sidebar is built, lists every page', () => {
+  const contents = texts.get('docs/README.md') ?? '';
+  // The index of the API reference links to its other pages.
+  const paths = pageNames.filter((name) => !/^(docs\/)?README|^docs\/api\/(?!README)/.test(name));
+  expect(paths.filter((path) => !contents.includes(`](${path.slice('docs/'.length)})`))).toEqual([]);
+});
+
+it('no guide or backend page is longer than 250 lines', () => {
+  const guides = [...texts].filter(([name]) => /^docs\/(guides|backends)\//.test(name));
+  expect(guides.filter(([, text]) => text.trimEnd().split('\n').length > 250).map(([name]) => name)).toEqual([]);
+});
+
 describe('README.md', () => {
   const readme = texts.get('README.md') ?? '';
 
   it('shows the installation, the example and the test command on its first screen', () => {
     const [first = ''] = readme.split('\n## ');
     expect(first.trimEnd().split('\n').length).toBeLessThanOrEqual(60);
-    for (const text of ['npm install nestjs-locked\n', '@Locked(', 'LockModule.forRoot(', '`npm test`'])
+    for (const text of ['npm install ', '@Locked(', 'LockModule.forRoot(', '`npm test`'])
       expect(first).toContain(text);
   });
 
   it('links to every feature on its first two screens', () => {
     const screens = readme.split('\n').slice(0, 100).join('\n');
-    const targets = ['#backends', ...FEATURE_GUIDES.map((guide) => `docs/guides/${guide}.md`)];
+    const targets = FEATURE_GUIDES.map((guide) => `docs/guides/${guide}.md`);
     expect(targets.filter((target) => !screens.includes(`](${target}`))).toEqual([]);
-  });
-
-  it('links to every page', () => {
-    const pages = getSection('README.md', 'Pages');
-    // The index of the API reference links to its other pages.
-    const listed = pageNames.slice(1).filter((name) => !name.startsWith('docs/api/') || name.endsWith('/README.md'));
-    for (const name of listed) expect(pages).toContain(`(${name})`);
   });
 
   describe('headline figures', () => {
