@@ -77,7 +77,7 @@ async function createMikroOrmClient(url: string): Promise<Client> {
   };
 }
 
-/** As in docs/guides/fencing.md. */
+/** As in docs/guides/transactions/guard.md. */
 describe.each([
   ['Knex', 'postgres', createKnexClient],
   ['Knex', 'mariadb', createKnexClient],

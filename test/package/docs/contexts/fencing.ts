@@ -68,5 +68,4 @@ export class PrismaModule {}
 @Module({})
 export class DatabaseModule {}
 
-export const DRIZZLE = Symbol('drizzle');
 export declare const db: NodePgDatabase;

@@ -10,3 +10,8 @@ export declare const connection: Connection;
 export declare const lease: Lease;
 export declare const stockModel: Model<{ sku: string; remaining: number; fence?: number }>;
 export declare const orderModel: Model<{ sku: string }>;
+
+export class Account {
+  accountId!: number;
+  balance!: number;
+}

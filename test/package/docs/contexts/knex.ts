@@ -1,0 +1,3 @@
+export { DatabaseModule } from './fencing.js';
+
+export const KNEX = Symbol('knex');

@@ -1,0 +1,4 @@
+export class Account {
+  id!: number;
+  balance!: number;
+}

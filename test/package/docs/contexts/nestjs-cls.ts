@@ -1,0 +1,3 @@
+export abstract class AccountRepository {
+  abstract add(id: number, amount: number): Promise<void>;
+}
