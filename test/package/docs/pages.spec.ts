@@ -53,8 +53,7 @@ describe('README.md', () => {
   it('shows the installation, the example and the test command on its first screen', () => {
     const [first = ''] = readme.split('\n## ');
     expect(first.trimEnd().split('\n').length).toBeLessThanOrEqual(60);
-    for (const text of ['npm install ', '@Locked(', 'LockModule.forRoot(', '`npm test`'])
-      expect(first).toContain(text);
+    for (const text of ['npm install ', '@Locked(', 'LockModule.forRoot(', '`npm test`']) expect(first).toContain(text);
   });
 
   it('links to every feature on its first two screens', () => {

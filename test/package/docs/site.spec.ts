@@ -21,7 +21,9 @@ it('finds the dead links, anchors and images of a site', () => {
     mkdirSync(join(folder, 'guides'));
     writeFileSync(join(folder, 'index.html'), '<h1 id="über">Home</h1>');
     writeFileSync(join(folder, 'guides/a.html'), `<h1 id="top">A</h1>${links.join('')}<img src="gone.png">`);
-    expect(findDeadSiteLinks(folder, '/manual/')).toEqual([...dead, 'gone.png'].map((link) => `guides/a.html: ${link}`));
+    expect(findDeadSiteLinks(folder, '/manual/')).toEqual(
+      [...dead, 'gone.png'].map((link) => `guides/a.html: ${link}`),
+    );
   } finally {
     rmSync(folder, { recursive: true });
   }

@@ -15,7 +15,9 @@ export default defineConfig({
   description,
   base: process.env.DOCS_BASE ?? '/',
   srcDir: root,
-  srcExclude: readdirSync(root).filter((path) => !PUBLISHED.includes(path)).flatMap((path) => [path, `${path}/**`]),
+  srcExclude: readdirSync(root)
+    .filter((path) => !PUBLISHED.includes(path))
+    .flatMap((path) => [path, `${path}/**`]),
   outDir: join(root, '.tmp/site'),
   rewrites: { 'README.md': 'index.md' },
   // scripts/docs.mjs checks the links of the built pages, with their anchors.
