@@ -9,11 +9,13 @@ const root = fileURLToPath(new URL('../../../', import.meta.url));
 const { name, description, version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 const contents = readContents(root);
 const PUBLISHED = ['README.md', 'CHANGELOG.md', 'SECURITY.md', 'docs'];
+const ICON = '<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 16 16"><text y="13" font-size="13">🔒</text></svg>';
 
 export default defineConfig({
   title: name,
   description,
   base: process.env.DOCS_BASE ?? '/',
+  head: [['link', { rel: 'icon', href: `data:image/svg+xml,${encodeURIComponent(ICON)}` }]],
   srcDir: root,
   srcExclude: readdirSync(root)
     .filter((path) => !PUBLISHED.includes(path))
@@ -30,9 +32,12 @@ export default defineConfig({
       markdown.normalizeLink = (link) => normalize(link.replace(/^((?:\.\.\/)+)README\.md/, '/index.md'));
     },
   },
-  // The pages are outside this folder, so they cannot find its packages.
   vite: {
+    // The pages are outside this folder, so its packages cannot be found from there.
     resolve: { alias: [{ find: /^vue(?=\/|$)/, replacement: join(root, 'tools/docs/node_modules/vue') }] },
+    plugins: [{ name: 'no-prebundling', configResolved: ({ optimizeDeps }) => void (optimizeDeps.include = []) }],
+    // The search index is one large chunk, which loads on demand.
+    build: { chunkSizeWarningLimit: 2_000 },
   },
   themeConfig: {
     nav: [
