@@ -1,10 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import { Locker } from 'nestjs-locked/core';
 import { redis } from 'nestjs-locked/redis';
+import { zookeeper } from 'nestjs-locked/zookeeper';
 import pg from 'pg';
 import { QuorumFixture } from '../support/fixtures/quorum.fixture.js';
 import { SqlFixture } from '../support/fixtures/sql.fixture.js';
+import { TcpProxy } from '../support/proxy/tcp-proxy.js';
 import { RedisCluster } from '../support/servers/redis-cluster.js';
+import { type Server, startServer } from '../support/servers/start-server.js';
 import { pollUntil } from '../support/timing/poll-until.js';
 import { retryOnStall, TimingFailure } from '../support/timing/retry-on-stall.js';
 
@@ -122,6 +125,36 @@ describe('short waits on a quorum of three Redis servers', () => {
     } finally {
       for (const number of [2, 3] as const) fixture.server(number).signal('SIGCONT');
       await Promise.all([locker.close(), holder.close({ drain: 0 })]);
+    }
+  }, 60_000);
+});
+
+describe('short waits on a ZooKeeper that cannot be reached', () => {
+  let server: Server;
+  beforeAll(async () => {
+    server = await startServer('zookeeper');
+  }, 300_000);
+  afterAll(() => server.stop());
+
+  it('still see the outage after an earlier call has stopped waiting', async () => {
+    const proxy = await TcpProxy.start(server.url);
+    const locker = new Locker(zookeeper({ url: proxy.url }), { heartbeat: false });
+    try {
+      await call(locker, randomUUID(), 15_000);
+      proxy.blackhole('both');
+      const controller = new AbortController();
+      const earlier = locker.acquire(randomUUID(), { wait: '1m', signal: controller.signal });
+      await untilUnavailable(() => call(locker, randomUUID()));
+      proxy.refuse();
+      proxy.cut();
+      await untilUnavailable(() => call(locker, randomUUID()));
+      controller.abort();
+      await expect(earlier).rejects.toMatchObject({ code: 'LOCK_ABORTED' });
+      expect(await repeat(3, () => call(locker, randomUUID()))).toEqual(['unavailable', 'unavailable', 'unavailable']);
+    } finally {
+      await proxy.heal();
+      await locker.close();
+      await proxy.close();
     }
   }, 60_000);
 });

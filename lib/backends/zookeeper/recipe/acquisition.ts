@@ -103,7 +103,8 @@ export class Acquisition {
         connection = await this.#wait.unlessCancelled<Connection>((resolve, reject) => {
           this.#session.getConnection(Infinity).then(resolve, reject);
         });
-        if (!connection) return BUSY;
+        // A busy result would count as a reply of the server, and hide the outage from other calls.
+        if (!connection) throw error;
       }
     }
   }
