@@ -5,6 +5,8 @@ import { discoverInstances } from './instances.js';
 interface Worker {
   pause(doNotWaitActive: true): Promise<void>;
   close(force?: boolean): Promise<void>;
+  /** Private. `close()` waits for it, unless it is forced. */
+  whenCurrentJobsFinished?: (reconnect?: boolean) => Promise<void>;
 }
 
 /** The part of a WorkerHost of `@nestjs/bullmq` that is used here. Its `worker` getter throws if there is no worker. */
@@ -30,13 +32,21 @@ export async function closeBullWorkers(discovery: DiscoveryService): Promise<voi
 async function closeWorker(worker: Worker): Promise<void> {
   // If the application paused the worker only after it had closed, BullMQ would reconnect it.
   await worker.pause(true);
+  allowLateForce(worker);
   // A pause is not enough, because it does not cancel the request with which an idle worker waits for its next job.
-  const closed = worker.close();
-  // BullMQ ignores `force` once a worker is closing, but the application may rely on it to abandon a long job.
-  let isForced = false;
-  worker.close = async (force = false) => {
-    isForced ||= force;
-    if (!isForced) await closed;
+  await worker.close();
+}
+
+/** BullMQ ignores `force` once a worker is closing, but the application may rely on it to abandon a long job. */
+function allowLateForce(worker: Worker): void {
+  let abandonJobs: () => void;
+  const forced = new Promise<void>((resolve) => (abandonJobs = resolve));
+  const waitForJobs = worker.whenCurrentJobsFinished?.bind(worker);
+  if (waitForJobs) worker.whenCurrentJobsFinished = (reconnect) => Promise.race([forced, waitForJobs(reconnect)]);
+  const close = worker.close.bind(worker);
+  worker.close = (force) => {
+    if (force) abandonJobs();
+    // The first call still closes its connections gracefully, which a forced call must not wait for.
+    return Promise.race([forced, close(force)]);
   };
-  await closed;
 }

@@ -176,8 +176,8 @@ describe('a BullMQ worker during the wait for running calls', () => {
     await queue.add('endless', {});
     await gate.entered;
     await app.close();
-    expect(events).toEqual(['database closes']);
-    gate.open();
+    // A worker that stayed open would keep the process alive, and would keep renewing the lock of its job.
     await closed;
+    expect(events).toEqual(['database closes']);
   });
 });
