@@ -499,11 +499,11 @@ export class Locker {
   async #close(drainMs: number): Promise<void> {
     this.stepDown();
     await Promise.all([this.#calls.finishAll(drainMs), this.#claims.drain(drainMs)]);
-    await this.#queues.waitUntilEmpty();
+    await this.#queues.waitUntilEmpty(drainMs + this.#context.client.timeoutMs);
     this.#operations.close();
-    this.#context.outages.close();
     this.#context.telemetry.close();
     await this.#context.client.close();
+    this.#context.outages.close();
     this.#context.clock.close();
   }
 

@@ -61,11 +61,15 @@ export class KeyQueueRegistry {
     return this.#queues.values().flatMap((queue) => (storeKeys.has(queue.storeKey) ? queue.waitingCallers : []));
   }
 
-  /** Resolves when no queue is left. A queue outlives its callers while it undoes a request that none of them needs. */
-  waitUntilEmpty(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#onEmpty = resolve;
-      if (this.#queues.size === 0) resolve();
-    });
+  /**
+   * Resolves when no queue is left. A queue outlives its callers while it undoes a request that none of them needs.
+   *
+   * @param keepAliveMs how long this wait keeps the process alive. A request and its timeout do not always do so
+   */
+  async waitUntilEmpty(keepAliveMs: number): Promise<void> {
+    if (this.#queues.size === 0) return;
+    const timer = this.context.clock.setTimer(() => undefined, keepAliveMs, true);
+    await new Promise<void>((resolve) => (this.#onEmpty = resolve));
+    timer.cancel();
   }
 }

@@ -1,7 +1,7 @@
 import { stat } from 'node:fs';
 import { setImmediate, setTimeout as pause } from 'node:timers/promises';
 import { jest } from '@jest/globals';
-import { Locker, systemClock } from '../../../lib/core/index.js';
+import { type Clock, Locker, systemClock } from '../../../lib/core/index.js';
 import { startWatchdog } from '../../../lib/core/util/watchdog.js';
 import { blockEventLoop } from '../../../lib/testing/conformance/rule-context.js';
 import { FaultyBackend } from './support/faulty-backend.js';
@@ -73,6 +73,27 @@ describe('systemClock', () => {
     await lease.release();
     await locker.close();
     expect(countTimers()).toBe(baseline);
+  });
+
+  test('keeps the process alive while close() waits for a request whose caller has left', async () => {
+    const backend = new FaultyBackend(systemClock);
+    const reply = gate();
+    backend.always.acquire = (apply) => reply.opened.then(apply);
+    // A Locker has one system timer at a time.
+    let isKeptAlive = false;
+    const setTimer: Clock['setTimer'] = (_callback, _ms, keepAlive = false) => {
+      isKeptAlive = keepAlive;
+      return { cancel: () => (isKeptAlive = false), keepAlive: (on) => (isKeptAlive = on) };
+    };
+    const locker = new Locker(backend, { clock: { ...systemClock, setTimer }, heartbeat: false });
+    const waiting = locker.acquire('k');
+    const closed = locker.close({ drain: 0 });
+    await expect(waiting).rejects.toMatchObject({ code: 'LOCK_SHUTDOWN' });
+    await setImmediate();
+    expect(isKeptAlive).toBe(true);
+    reply.open();
+    await closed;
+    expect(isKeptAlive).toBe(false);
   });
 });
 
