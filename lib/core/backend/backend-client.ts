@@ -93,8 +93,15 @@ export class BackendClient {
   }
 
   /** Retries a release whose outcome is unknown, until the monotonic time `until`. Shutdown allows one last attempt. */
-  async retryRelease(key: string, hold: Hold, request: () => ReleaseRequest, until: number): Promise<void> {
-    await this.background.track(this.background.retryUntil(() => this.release(key, hold, request()), until));
+  async retryRelease(
+    key: string,
+    hold: Hold,
+    request: () => ReleaseRequest,
+    until: number,
+    onReply: () => void,
+  ): Promise<void> {
+    const attempt = (): Promise<void> => this.release(key, hold, request()).then(onReply);
+    await this.background.track(this.background.retryUntil(attempt, until));
   }
 
   /**

@@ -164,7 +164,10 @@ export abstract class KeyQueue implements AcquireLoopListener {
         },
         reject: (error) => {
           const createRetryRequest = (): ReleaseRequest => ({ used, keepMs: Math.max(0, keepUntil - clock.mono()) });
-          this.reportFailure(client.retryRelease(this.storeKey, hold, createRetryRequest, monitor.mayBeHeldUntil));
+          const onReply = (): void => this.waiters.requests.recordReply(clock.mono());
+          this.reportFailure(
+            client.retryRelease(this.storeKey, hold, createRetryRequest, monitor.mayBeHeldUntil, onReply),
+          );
           this.waiters.requests.recordFailure(error);
           this.#onReleaseSettled(lease);
           reject(error);

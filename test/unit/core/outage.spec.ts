@@ -1,6 +1,7 @@
-import { LockBackendError, type UsingOptions } from '../../../lib/core/index.js';
+import { LockBackendError, Locker, type UsingOptions } from '../../../lib/core/index.js';
 import { blackhole, delayReply, type Fault, fails, never, pause } from './support/faulty-backend.js';
 import { Fixture, watch } from './support/fixture.js';
+import { QueueingBackend } from './support/queueing-backend.js';
 
 describe('the end of a wait while a request has no reply', () => {
   let fixture: Fixture;
@@ -127,6 +128,32 @@ describe('the end of a wait while a request has no reply', () => {
     const waiting = watch(fixture.locker.acquire('k', { wait: 200 }));
     await fixture.clock.advance(300);
     expect(waiting.error).toMatchObject({ code: 'LOCK_BACKEND', cause });
+  });
+
+  describe('after a release has failed and its retry has succeeded', () => {
+    const reset = fails(new Error('Connection reset.'));
+
+    it.each(['k', 'other'])('is a timeout for a later short wait on %s', async (key) => {
+      fixture.backend.next.release = [reset];
+      await fixture.locker.using('k', () => undefined);
+      await fixture.clock.advance(5_000);
+      setRoundTrip(100);
+      expect(await call(key, 30)).toBe('busy');
+    });
+
+    it("is a timeout for a caller that still waits for a permit in the backend's queue", async () => {
+      const backend = new QueueingBackend(fixture.clock, fixture.real);
+      const locker = new Locker(backend, { clock: fixture.clock });
+      const own = await locker.acquire('k', { permits: 2 });
+      await fixture.createLocker().acquire('k', { permits: 2 });
+      // Imitates a queue in which other processes are ahead.
+      backend.acquire = (request) => (request.onQueued?.(), never());
+      const waiting = watch(locker.using('k', { permits: 2, lease: '20s', wait: '1m', ...FALLBACKS }, () => 'ran'));
+      backend.next.release = [reset];
+      await expect(own.release()).rejects.toMatchObject({ code: 'LOCK_BACKEND' });
+      await fixture.clock.advance(61_000);
+      expect(waiting.value).toBe('busy');
+    });
   });
 
   describe('with one silent key, as on a dead shard', () => {

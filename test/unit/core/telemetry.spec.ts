@@ -127,6 +127,8 @@ describe('telemetry', () => {
     const disposed = await fixture.locker.acquire('disposed', { label: 'd' });
     await disposed[Symbol.asyncDispose]();
     expect(getEvents('trouble').slice(3)).toContainEqual(expect.objectContaining(source('d')));
+    // Lets the retries of those releases end first.
+    await fixture.clock.advance(60_000);
     fixture.backend.next.acquire = [fails(new Error('down'))];
     fixture.backend.always.abandon = fails(new Error('still down'));
     await failure(fixture.locker.acquire('other', { label: 'z' }));
