@@ -15,6 +15,8 @@ export interface Grant {
 export interface GrantSnapshot {
   /** The grant, unless it has expired or was released. */
   readonly active: Grant | undefined;
+  /** The most recent grant, if it has expired without a release. */
+  readonly expired?: Grant | undefined;
   /** The token of the most recent grant, or 0. */
   readonly lastToken: number;
   /** The backend's time, in ms since the epoch. */
@@ -77,14 +79,16 @@ export class GrantStore {
   /** @returns whether the owner held the key (with `ifToken`, if given), or `undefined` if all attempts fail */
   release(markKey: string, owner: string, ifToken?: bigint): Promise<boolean | undefined> {
     let own: Grant | undefined;
-    return this.update(markKey, ({ active, lastToken, now }) => {
+    return this.update(markKey, ({ active, expired, lastToken, now }) => {
       // The write may have been applied and then overwritten by the next holder, possibly with the same owner, before
       // its result arrived. A newer grant must stay. If it began before this one would have expired, this one was ended.
       if (own && lastToken > own.token) return { result: now < own.endsAt };
-      if (active?.owner !== owner) return { result: false };
-      if (ifToken !== undefined && BigInt(active.token) !== ifToken) return { result: false };
-      own = active;
-      return { result: true, write: { ...active, endsAt: 0 } };
+      // An expired grant is overwritten too. Otherwise a renewal that read it in time could still bring it back.
+      const grant = active ?? expired;
+      if (grant?.owner !== owner) return { result: false };
+      if (ifToken !== undefined && BigInt(grant.token) !== ifToken) return { result: false };
+      own = grant;
+      return { result: grant === active, write: { ...grant, endsAt: 0 } };
     });
   }
 }
@@ -112,5 +116,6 @@ function parseSnapshot(key: string, text: string | undefined, now: number): Gran
     throw new LockBackendError(message, { key, outcome: 'not-applied' });
   }
   const grant = { token: Number(token), endsAt: Number(endsAt), owner };
-  return { active: now < grant.endsAt ? grant : undefined, lastToken: grant.token, now };
+  if (now < grant.endsAt) return { active: grant, lastToken: grant.token, now };
+  return { active: undefined, expired: grant.endsAt > 0 ? grant : undefined, lastToken: grant.token, now };
 }
