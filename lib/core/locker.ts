@@ -498,8 +498,11 @@ export class Locker {
 
   async #close(drainMs: number): Promise<void> {
     this.stepDown();
-    await Promise.all([this.#calls.finishAll(drainMs), this.#claims.drain(drainMs)]);
+    const deadline = this.#context.clock.mono() + drainMs;
+    await this.#calls.finishAll(drainMs);
     await this.#queues.waitUntilEmpty();
+    // Last, because a holder may release a claim when its work ends.
+    await this.#claims.drain(Math.max(0, deadline - this.#context.clock.mono()));
     this.#operations.close();
     this.#context.outages.close();
     this.#context.telemetry.close();

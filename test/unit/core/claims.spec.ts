@@ -81,6 +81,22 @@ describe('a claim', () => {
     expect(await locker.getClaim('doc')).toBeUndefined();
   });
 
+  it.each([false, true])(
+    'stays ended if it expires and is released while a renewal is in flight (release with `ifToken`: %s)',
+    async (isConditional) => {
+      const { token: ifToken } = await take();
+      const replace = backend.marks.replace.bind(backend.marks);
+      let wasHeld: boolean | undefined;
+      jest.spyOn(backend.marks, 'replace').mockImplementationOnce(async (...change) => {
+        clock.block(60_000);
+        wasHeld = await locker.releaseClaim('doc', 'ann', isConditional ? { ifToken } : {});
+        return await replace(...change);
+      });
+      const renewal = await locker.claim('doc', { ...ANN, ttl: '1h', ifToken });
+      expect([wasHeld, renewal, await locker.getClaim('doc')]).toEqual([false, { claimed: false }, undefined]);
+    },
+  );
+
   it('has an owner in the type of a refusal, unless the call has `ifToken`', async () => {
     await take();
     const plain = await locker.claim('doc', { ...ANN, owner: 'bob' });
@@ -218,6 +234,22 @@ describe('close()', () => {
     await Promise.all([releaseAll(), closed.close()]);
     locker = new Locker(backend, { namespace: 'shop', clock });
     expect(await locker.getClaims(keys)).toEqual([undefined, undefined, undefined]);
+  });
+
+  it.each(['inside', 'after'])('waits for a release that starts %s a lock that is held at shutdown', async (when) => {
+    await take();
+    const closed = locker;
+    const read = backend.marks.read.bind(backend.marks);
+    jest.spyOn(backend.marks, 'read').mockImplementation((key) => setImmediate().then(() => read(key)));
+    let closing: Promise<void> | undefined;
+    let release: Promise<boolean> | undefined;
+    await closed.using('save', async () => {
+      closing = closed.close();
+      await setImmediate();
+      if (when === 'inside') release = closed.releaseClaim('doc', 'ann');
+    });
+    expect(await (release ?? closed.releaseClaim('doc', 'ann'))).toBe(true);
+    await closing;
   });
 
   it('waits for a release no longer than `drain`', async () => {
