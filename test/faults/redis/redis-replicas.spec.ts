@@ -3,6 +3,7 @@ import { type LockBackend, Locker } from '../../../lib/core/index.js';
 import { redis } from '../../../lib/backends/redis/index.js';
 import { ADMIN, type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
+import { interceptMarks } from '../claims/intercept-marks.js';
 
 describe('redis with minReplicas', () => {
   let master: RedisServer;
@@ -77,6 +78,26 @@ describe('redis with minReplicas', () => {
       expect(copy).toBe('done');
     } finally {
       await Promise.all([first.close?.(), second.close?.()]);
+    }
+  });
+
+  // Redis 7.0 passes in any case, because its WAIT also covers the earlier writes of other connections.
+  it("does not report a claim from another process's write that is not replicated", async () => {
+    const ann = { owner: 'ann', ttl: '1m' } as const;
+    const unconfirmed = { code: 'LOCK_BACKEND', message: expect.stringContaining('minReplicas') as string };
+    const overtaken = interceptMarks(redis({ url: master.url, minReplicas: 1 }), (marks) => ({
+      async replace(...change) {
+        await expect(otherLocker.claim('doc', ann)).rejects.toMatchObject(unconfirmed);
+        return await marks.replace(...change);
+      },
+    }));
+    const late = new Locker(overtaken);
+    try {
+      await late.using('warm-up', () => undefined);
+      replica.signal('SIGSTOP');
+      await expect(late.claim('doc', ann)).rejects.toMatchObject(unconfirmed);
+    } finally {
+      await late.close();
     }
   });
 

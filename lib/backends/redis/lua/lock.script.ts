@@ -181,14 +181,15 @@ end
 function operations.mark(k, expected, new_text, ttl_ms)
   local current = redis.call('GET', KEYS[k])
   current = current and '=' .. current or ''
-  -- A retry must write too, because WAIT only covers the writes of its own connection.
-  if new_text ~= '' and (current == expected or current == new_text) then
+  -- A retry or a conflict rewrites the stored text. Its caller may rely on that text, and WAIT only covers the writes of
+  -- its own connection.
+  if new_text ~= '' and (current == expected or current ~= '') then
     local ms = current == expected and (tonumber(ttl_ms) or -1) or redis.call('PTTL', KEYS[k])
     -- This only makes a full server accept the SET, which removes the TTL again.
     if current ~= '' then redis.call('PEXPIRE', KEYS[k], format_int(36500 * DAY_MS)) end
-    redis.call('SET', KEYS[k], string.sub(new_text, 2))
+    if current == expected then current = new_text end
+    redis.call('SET', KEYS[k], string.sub(current, 2))
     if ms >= 0 then redis.call('PEXPIRE', KEYS[k], format_int(ms)) end
-    current = new_text
   end
   return '1 ' .. format_int(now_us) .. ' ' .. current
 end
