@@ -62,7 +62,9 @@ function explainFailure(error: unknown): Finding[] {
     return [createFinding('connection', 'failed', error.message)];
   if (!(error instanceof LockBackendError)) throw error;
   if (error.unprepared) return [createFinding('locks', 'failed', error.message, CREATE_TABLES)];
-  const fix = error.transient ? 'Check the host and the port, and that this machine may connect to them.' : undefined;
+  const fix = isUnanswered(error)
+    ? 'Check the host and the port, and that this machine may connect to them.'
+    : undefined;
   return [createFinding('connection', 'failed', describeError(error).message, fix)];
 }
 
@@ -72,11 +74,16 @@ async function attempt(name: string, status: Finding['status'], check: () => Pro
   } catch (error) {
     if (!(error instanceof LockBackendError)) throw error;
     if (error.unprepared) return createFinding(name, status, error.message, CREATE_TABLES);
-    const fix = error.transient
-      ? "Check the server's load and the network."
-      : 'SECURITY.md lists the privileges to grant.';
-    return createFinding(name, status, describeError(error).message, fix);
+    const { message } = describeError(error);
+    if (!error.transient) return createFinding(name, status, message, 'SECURITY.md lists the privileges to grant.');
+    const fix = isUnanswered(error) ? "Check the server's load and the network." : undefined;
+    return createFinding(name, status, message, fix);
   }
+}
+
+/** Any other outage has a known cause, such as a full server, and its message says what to do. */
+function isUnanswered({ transient, outcome }: LockBackendError): boolean {
+  return transient && outcome === 'unknown';
 }
 
 async function checkLatency(locker: Locker): Promise<Finding> {

@@ -67,6 +67,15 @@ it.concurrent('finds the eviction policy, durability, latency and clock offset o
   expect(await runDoctor(proxy.url)).toMatchObject({ code: 69, statuses: { connection: 'failed' } });
 }, 120_000);
 
+it.concurrent('advises freeing memory on a full Redis, and does not blame the network', async () => {
+  const server = await startRedis();
+  servers.push(server);
+  await server.administer((redis) => redis.call('config', 'set', 'maxmemory', '1'));
+  const { stdout } = await runDoctor(server.url);
+  const failure = { name: 'connection', status: 'failed', detail: expect.stringContaining('Free some memory') };
+  expect(JSON.parse(stdout)).toEqual({ checks: [{ ...failure, fix: null }] });
+}, 120_000);
+
 it.concurrent.each(IS_FULL_RUN ? (['postgres', 'mariadb'] as const) : (['postgres'] as const))(
   'leads from an empty %s database to a working one with doctor and schema',
   async (engine) => {
