@@ -34,7 +34,9 @@ export function resolveArgument(
   const parameters = getDeclaredParameters(decorated, name);
   const renamed = findRenamedParameters(parameters ?? [], name);
   const exact = parameters?.find((parameter) => parameter.name === name);
-  const found = exact ?? (renamed.length === 1 ? renamed[0] : undefined);
+  // In ({ id }, id2), <id> probably means a part of the first argument.
+  const isDestructured = parameters?.some(({ words }) => words?.includes(name));
+  const found = exact ?? (renamed.length === 1 && !isDestructured ? renamed[0] : undefined);
   if (parameters === undefined || found === undefined) {
     const lockKeyNames = [...decorated.lockKeyPositions.keys()];
     throw createError(

@@ -4,6 +4,8 @@ export interface Parameter {
   /** `undefined` for a destructured parameter. */
   readonly name: string | undefined;
   readonly rest: boolean;
+  /** The words in the pattern of a destructured parameter. */
+  readonly words?: readonly string[];
 }
 
 /**
@@ -40,6 +42,9 @@ export function readParameterList(tokens: readonly Token[], openIndex: number): 
 
 function readParameter(tokens: readonly Token[], index: number): Parameter {
   const rest = tokens[index]?.text === '...';
-  const token = tokens[rest ? index + 1 : index];
-  return { name: token?.kind === 'word' ? token.text : undefined, rest };
+  const start = rest ? index + 1 : index;
+  const token = tokens[start];
+  if (token?.kind === 'word') return { name: token.text, rest };
+  const pattern = tokens.slice(start, token?.closeIndex);
+  return { name: undefined, rest, words: pattern.filter(({ kind }) => kind === 'word').map(({ text }) => text) };
 }

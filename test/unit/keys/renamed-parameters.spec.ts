@@ -42,6 +42,13 @@ describe('a parameter that a bundler has renamed', () => {
     expect(() => compile(template, parameters)).toThrow(`use its position, such as ${position}.`);
   });
 
+  it.each(['{ account }, account2', '{ account: account3 }, account2', 'account2, ...[{ a: [account] }]'])(
+    'is not guessed if the name may mean a part of a destructured parameter, in (%s)',
+    (parameters) => {
+      expect(() => compile('<account>', parameters)).toThrow(/has <account>, but the parameters are/);
+    },
+  );
+
   it('is not suggested if several fit, because a suffix can change with every build', () => {
     expect(() => compile('<id>', 'id2, id22')).toThrow(/\(id2, id22\)\. A bundler/);
   });
