@@ -45,7 +45,7 @@ describe.each(['redis', 'postgres', ...(IS_FULL_RUN ? (['mariadb'] as const) : [
           await Promise.all(lockers.map((locker) => locker.getClaim(key)));
           const calls = range(count).map((i) => lockers[i % lockerCount]!.claim(key, { ...ANN, ...getOptions(i) }));
           const outcomes = await Promise.allSettled(calls);
-          expect(outcomes.filter(({ status }) => status === 'rejected').length).toBe(0);
+          expect(outcomes.filter(({ status }) => status === 'rejected').slice(0, 1)).toEqual([]);
           expect(writeCount).toBeLessThanOrEqual(2 * count);
           const stored = (await lockers[0]!.getClaim(key))!;
           const claims = (await Promise.all(calls)).flatMap((result) => (result.claimed ? [result.claim] : []));
