@@ -1,6 +1,4 @@
 interface PrismaConfig {
-  readonly schema: string;
-  readonly datasource: { readonly url: string | undefined };
   readonly experimental: { readonly externalTables: boolean };
   readonly tables: { readonly external: string[] };
 }
