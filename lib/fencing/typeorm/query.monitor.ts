@@ -28,6 +28,7 @@ export class QueryMonitor {
   /** The error after which the transaction must not commit. */
   #abortedBy: { readonly error: unknown } | undefined;
   #sendCommit: SendCommit | undefined;
+  #mayRelease = false;
   readonly #runningQueries = new Set<Promise<void>>();
   readonly #send: Query;
 
@@ -44,7 +45,7 @@ export class QueryMonitor {
     runner.release = async () => {
       // On MySQL, TypeORM would release the connection again, although another call may be using it by now.
       if (runner.isReleased) return;
-      if (isInCallback(runner)) throw createReleaseError();
+      if (!this.#mayRelease || isInCallback(runner)) throw createReleaseError();
       await release();
     };
   }
@@ -75,6 +76,11 @@ export class QueryMonitor {
       // A task that a subscriber has left running is late from now on.
       context.runner = undefined;
     }
+  }
+
+  /** Until this is called, a subscriber or a listener could return the connection with its transaction still open. */
+  allowRelease(): void {
+    this.#mayRelease = true;
   }
 
   async #query(args: unknown[]): Promise<unknown> {

@@ -116,6 +116,7 @@ export async function runAndCommit<T>(
     // A rollback subscriber may have left a transaction running too.
     await monitor.endCallback('rollback');
     if (runner.isTransactionActive && !runner.isReleased) await monitor.end(() => forceRollBack(runner));
+    monitor.allowRelease();
     await close();
   }
 }

@@ -1,3 +1,4 @@
+import { AsyncResource } from 'node:async_hooks';
 import { text } from 'node:stream/consumers';
 import { setImmediate } from 'node:timers/promises';
 import type { DataSource, EntityManager, EntitySubscriberInterface } from 'typeorm';
@@ -50,6 +51,20 @@ describe.each(FIXTURE_ENGINES)('the outcome of a fenced transaction with TypeORM
   } else {
     it('is a failure that stores nothing if the callback releases its query runner', async () => {
       await expect(run((manager) => manager.queryRunner!.release())).rejects.toThrow(/tried to release/);
+      expect(await readSold(dataSource, id)).toBe(0);
+    });
+
+    it('is a failure that stores nothing if a listener from another async context releases the query runner', async () => {
+      const release = AsyncResource.bind((manager: EntityManager) => manager.queryRunner!.release());
+      await expect(run(release)).rejects.toThrow(/tried to release/);
+      await dataSource.query('COMMIT');
+      expect(await readSold(dataSource, id)).toBe(0);
+    });
+
+    it('is a failure that stores nothing if a rollback subscriber releases the query runner', async () => {
+      subscribe({ beforeTransactionRollback: ({ queryRunner }) => queryRunner.release() });
+      await expect(run(() => Promise.reject(new Error('declined')))).rejects.toThrow('declined');
+      await dataSource.query('COMMIT');
       expect(await readSold(dataSource, id)).toBe(0);
     });
 
