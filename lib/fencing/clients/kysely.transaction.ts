@@ -10,6 +10,13 @@ type ControlledTransaction = Methods<'rollback', Methods<'execute'>> &
     readonly isRolledBack: boolean;
   };
 
+/** The methods that return a copy of their object, which uses the same connection. */
+const EXECUTOR_COPIERS = ['withPlugin', 'withPlugins', 'withPluginAtFront', 'withoutPlugins'];
+const TRANSACTION_COPIERS = [
+  ...['withPlugin', 'withoutPlugins', 'withSchema'],
+  ...['withTables', '$extendTables', '$omitTables', '$pickTables'],
+];
+
 /**
  * Kysely keeps the connection of a transaction whose ROLLBACK has failed. This rolls back once more
  * and hides that failure, so that Kysely returns the connection, and the pool replaces it.
@@ -40,8 +47,15 @@ export function refuseLateQueries(root: object): void {
     running.add(sent);
     return await sent.finally(() => running.delete(sent));
   };
+  // Every query builder of a transaction sends its query through that transaction's executor, or through a copy.
+  const watchExecutor = (executor: object): object => {
+    wrap(executor, 'executeQuery', run);
+    for (const name of EXECUTOR_COPIERS) wrap(executor, name, (copy) => watchExecutor(copy() as object));
+    return executor;
+  };
   const watch = (tx: object): object => {
-    wrap(tx, 'executeQuery', (send) => run(send));
+    watchExecutor((tx as ControlledTransaction).getExecutor());
+    for (const name of TRANSACTION_COPIERS) wrap(tx, name, (copy) => watch(copy() as object));
     // MikroORM continues with the object that a new savepoint returns. Like Knex's, it gets a link to its parent.
     const link = (savepoint: unknown) =>
       Object.defineProperty(watch(savepoint as object), 'parentTransaction', { value: tx });
