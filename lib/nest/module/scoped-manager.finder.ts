@@ -10,7 +10,8 @@ import { hasMethods, type Methods } from '../../fencing/clients/transaction-clie
  * provider that depends on it is request-scoped too, so the search follows only the properties that hold such providers.
  */
 export class ScopedManagerFinder {
-  #scopedClasses: ReadonlySet<unknown> | undefined;
+  /** By prototype. A class is examined when its first instance appears, because its module may be loaded lazily. */
+  readonly #scopedClasses = new WeakMap<object, boolean>();
 
   constructor(private readonly moduleRef: ModuleRef) {}
 
@@ -36,18 +37,21 @@ export class ScopedManagerFinder {
   }
 
   #isScoped(value: unknown): value is object {
-    this.#scopedClasses ??= this.#listScopedClasses();
-    return this.#scopedClasses.size > 0 && isObject(value) && this.#scopedClasses.has(Reflect.getPrototypeOf(value));
+    const prototype = isObject(value) && Reflect.getPrototypeOf(value);
+    if (!prototype) return false;
+    if (!this.#scopedClasses.has(prototype)) this.#scopedClasses.set(prototype, this.#isScopedClass(prototype));
+    return this.#scopedClasses.get(prototype) === true;
   }
 
-  /** Returns their prototypes, or none if no EntityManager is request-scoped. */
-  #listScopedClasses(): Set<unknown> {
-    const wrappers = [...this.moduleRef.get(ModulesContainer, { strict: false }).values()]
-      .flatMap(({ providers, controllers }) => [...providers.values(), ...controllers.values()])
-      .filter((wrapper) => !wrapper.isDependencyTreeStatic());
-    if (!wrappers.some(({ name }) => String(name).endsWith('EntityManager'))) return new Set();
-    const classes = wrappers.flatMap(({ metatype, token }) => [metatype, token]);
-    return new Set(classes.map((type): unknown => typeof type === 'function' && type.prototype).filter(Boolean));
+  /** Always `false` if no EntityManager is request-scoped. */
+  #isScopedClass(prototype: object): boolean {
+    const modules = [...this.moduleRef.get(ModulesContainer, { strict: false }).values()];
+    const wrappers = modules.flatMap(({ providers, controllers }) => [...providers.values(), ...controllers.values()]);
+    const isClass = (type: unknown): boolean => typeof type === 'function' && type.prototype === prototype;
+    return [
+      wrappers.filter(({ metatype, token }) => isClass(metatype) || isClass(token)),
+      wrappers.filter(({ name }) => String(name).endsWith('EntityManager')),
+    ].every((matches) => matches.some((wrapper) => !wrapper.isDependencyTreeStatic()));
   }
 }
 
