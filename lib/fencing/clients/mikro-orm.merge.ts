@@ -38,14 +38,24 @@ interface State {
 
 export type Entity = Values & { readonly __helper: State };
 
+interface IdentityMap extends Iterable<Entity> {
+  store(entity: Entity): void;
+  getPkHash(entity: Entity): string;
+  getByHash(meta: object, hash: string): Entity | undefined;
+}
+
 export interface EntityOwner {
   getUnitOfWork(useContext: false): {
-    getIdentityMap(): Iterable<Entity> & { store(entity: Entity): void };
+    getIdentityMap(): IdentityMap;
     unsetIdentity(entity: Entity): void;
   };
   getComparator(): { prepareEntity(entity: Entity): Values };
 }
 
+/** Maps each alias to the request's own object. */
+const originals = new WeakMap<Entity, Entity>();
+
+const getOriginal = (entity: Entity): Entity => originals.get(entity) ?? entity;
 const getState = ({ __helper: state }: Entity): State => state;
 
 /** Identifies the entity's row. */
@@ -59,12 +69,15 @@ interface MergeOptions {
   readonly deleted: ReadonlySet<string>;
   /** `false` to refresh only the entities that the request already has. */
   readonly addsEntities: boolean;
+  /** Returns the manager that the calling code works with: the request's, or that of a later transaction. */
+  readonly getCurrent: () => EntityOwner;
 }
 
-export function mergeEntities(tx: EntityOwner, request: EntityOwner, { deleted, addsEntities }: MergeOptions): void {
+export function mergeEntities(tx: EntityOwner, request: EntityOwner, options: MergeOptions): void {
+  const { deleted, addsEntities, getCurrent } = options;
   const unitOfWork = request.getUnitOfWork(false);
-  const known = new Map([...unitOfWork.getIdentityMap()].map((entity) => [getIdentity(entity), entity]));
-  for (const entity of tx.getUnitOfWork(false).getIdentityMap()) {
+  const known = new Map([...unitOfWork.getIdentityMap()].map((entity) => [getIdentity(entity), getOriginal(entity)]));
+  for (const entity of [...tx.getUnitOfWork(false).getIdentityMap()].map(getOriginal)) {
     const own = known.get(getIdentity(entity));
     known.delete(getIdentity(entity));
     if (!own && !addsEntities) continue;
@@ -72,7 +85,7 @@ export function mergeEntities(tx: EntityOwner, request: EntityOwner, { deleted, 
     if (!own) unitOfWork.getIdentityMap().store(entity);
     if (!own || own === entity) continue;
     if (getState(entity).__initialized) refresh(own, entity);
-    makeAlias(entity, own, request);
+    makeAlias(entity, own, getCurrent);
   }
   // This comes last, because it changes collections, which would then look like unflushed changes.
   for (const [identity, entity] of known) if (deleted.has(identity)) unitOfWork.unsetIdentity(entity);
@@ -115,7 +128,8 @@ function keepsCollection(own: unknown, fresh: unknown): boolean {
   return (own as Collection).isDirty() || !(fresh as Collection).isInitialized();
 }
 
-function makeAlias(alias: Entity, own: Entity, request: EntityOwner): void {
+function makeAlias(alias: Entity, own: Entity, getCurrent: () => EntityOwner): void {
+  originals.set(alias, own);
   for (const { name } of listProperties(alias)) {
     Object.defineProperty(alias, name, {
       get: () => own[name],
@@ -124,10 +138,18 @@ function makeAlias(alias: Entity, own: Entity, request: EntityOwner): void {
       configurable: true,
     });
   }
-  // A flush can reach the alias through a relation or `persist()`. It must find no change there.
+  // A flush can reach the alias through a relation or `persist()`. It must find no change there if it writes `own` too.
   Object.defineProperty(getState(alias), '__originalEntityData', {
-    get: () => request.getComparator().prepareEntity(alias),
-    set: () => undefined,
+    get() {
+      const current = getCurrent();
+      return manages(current, own) ? current.getComparator().prepareEntity(alias) : getState(own).__originalEntityData;
+    },
+    set: (values: Values) => (getState(own).__originalEntityData = values),
     configurable: true,
   });
+}
+
+function manages(manager: EntityOwner, entity: Entity): boolean {
+  const identityMap = manager.getUnitOfWork(false).getIdentityMap();
+  return identityMap.getByHash(getState(entity).__meta.root, identityMap.getPkHash(entity)) === entity;
 }

@@ -55,26 +55,33 @@ export function findRequest(em: RequestManager): [RequestManager, connect: (tx: 
     request,
     (tx) => [
       ...(injected === em || injected.getContext(false) === tx ? [] : [warnOnUse(injected, tx)]),
-      // The registered manager may live as long as the process, so it must not collect entities.
-      mergeAfterCommit(tx, request, request !== em),
+      mergeAfterCommit(tx, request, em),
     ],
   ];
 }
 
-function mergeAfterCommit(tx: RequestManager, request: RequestManager, addsEntities: boolean): Cleanup {
+function mergeAfterCommit(tx: RequestManager, request: RequestManager, em: RequestManager): Cleanup {
+  // The registered manager may live as long as the process, so it must not collect entities.
+  const addsEntities = request !== em;
   const deleted = new Set<string>();
   const afterFlush = ({ uow }: FlushEvent): void => {
     for (const { type, entity } of uow.getChangeSets()) if (type.startsWith('delete')) deleted.add(getIdentity(entity));
   };
   // The transaction has its own copy of the event manager.
   tx.getEventManager().registerSubscriber({ afterFlush });
+  const getCurrent = followTransactions(request, em);
   return (hasCommitted) => {
     try {
-      if (hasCommitted) mergeEntities(tx, request, { deleted, addsEntities });
+      if (hasCommitted) mergeEntities(tx, request, { deleted, addsEntities, getCurrent });
     } catch (error) {
       warnAfterCommit(error);
     }
   };
+}
+
+/** The registered manager also finds a transaction that `request` ignores because of `useContext: false`. */
+function followTransactions(request: RequestManager, em: RequestManager): () => RequestManager {
+  return () => (em.getTransactionContext() ? em.getContext(false) : request);
 }
 
 function warnOnUse(injected: RequestManager, tx: object): () => void {

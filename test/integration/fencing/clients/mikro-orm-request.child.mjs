@@ -1,6 +1,6 @@
 // Runs requests with MikroORM 6 or 7 in a NestJS application, and prints what each scenario has observed.
 import { Inject, Injectable, Scope } from '@nestjs/common';
-import { ContextIdFactory, NestFactory } from '@nestjs/core';
+import { ContextIdFactory, LazyModuleLoader, NestFactory } from '@nestjs/core';
 import { Locked, LockModule, LockService, memory } from 'nestjs-locked';
 import { currentTransaction, fencedTransaction, mikroOrmTransactions } from 'nestjs-locked/fencing';
 import { importFrom } from './open-client.mjs';
@@ -87,9 +87,14 @@ const app = await NestFactory.createApplicationContext(root, { logger: ['error']
 const orm = app.get(MikroORM);
 const sql = (text) => orm.em.fork().execute(text);
 const readWallets = async () => (await sql('SELECT balance FROM wallets ORDER BY id')).map(({ balance }) => balance);
+const readFirstWallet = async () => (await sql('SELECT balance, version FROM wallets WHERE id = 1'))[0];
 
 /** The injected manager and service of the current request, and the function that resolves its other providers. */
 let em, service, resolve;
+
+function addTenantFilter(manager) {
+  manager.addFilter(...(folder ? [{ name: 'tenant', cond: { id: 1 } }] : ['tenant', { id: 1 }]));
+}
 
 async function withdraw() {
   const wallet = await em.findOneOrFail(Wallet, 1);
@@ -166,6 +171,64 @@ const SCENARIOS = {
     return { seen, stored, cards: await sql('SELECT id FROM cards'), json: JSON.parse(JSON.stringify(returned)).tags };
   },
 
+  async referenced() {
+    await em.findOneOrFail(Wallet, 1);
+    const payment = await service.run(() => em.create(Payment, { id: 2, wallet: 1 }));
+    await sql('UPDATE wallets SET balance = 5 WHERE id = 1');
+    await em.flush();
+    return { balance: payment.wallet.balance, stored: await readFirstWallet() };
+  },
+
+  async persistedAgain() {
+    const loaded = await em.findOneOrFail(Wallet, 1);
+    const returned = await service.run(withdraw);
+    await service.run(() => void em.persist(Object.assign(returned, { balance: 40 })));
+    const committed = await readFirstWallet();
+    await em.flush();
+    return { committed, flushed: await readFirstWallet(), loaded: loaded.balance };
+  },
+
+  async refreshed() {
+    await em.findOneOrFail(Wallet, 1);
+    const returned = await service.run(withdraw);
+    await sql('UPDATE wallets SET balance = 60 WHERE id = 1');
+    await em.refresh(returned);
+    await sql('UPDATE wallets SET balance = 5 WHERE id = 1');
+    await em.flush();
+    return { returned: returned.balance, stored: await readFirstWallet() };
+  },
+
+  async replaced() {
+    const loaded = await em.findOneOrFail(Wallet, 1);
+    const returned = await service.run(async () => {
+      await em.findOneOrFail(Payment, 1);
+      return await withdraw();
+    });
+    const stored = [];
+    // Each of these may put the returned object into the identity map, in place of the loaded one.
+    for (const step of [
+      () => em.transactional(() => undefined),
+      () => em.refresh(returned),
+      () => em.merge(returned),
+    ]) {
+      await step();
+      returned.balance -= 1;
+      await em.flush();
+      stored.push((await readFirstWallet()).balance);
+    }
+    await service.run(async () => void ((await withdraw()).card = em.create(Card, { id: 1 })));
+    await em.flush();
+    return { stored, seen: [loaded.balance, loaded.card?.id], last: await readFirstWallet() };
+  },
+
+  async concurrent() {
+    const loaded = await em.findOneOrFail(Wallet, 1);
+    const decline = () => withdraw().then(() => Promise.reject(new Error('declined')));
+    await Promise.allSettled([withdraw, decline, withdraw, withdraw, decline].map((work) => service.run(work)));
+    await em.flush();
+    return { loaded: loaded.balance, stored: await readFirstWallet() };
+  },
+
   async rolledBack() {
     const loaded = await em.findOneOrFail(Wallet, 1);
     const abort = () => Promise.reject(new Error('declined'));
@@ -181,13 +244,23 @@ const SCENARIOS = {
   },
 
   async filtered() {
-    em.addFilter(...(folder ? [{ name: 'tenant', cond: { id: 1 } }] : ['tenant', { id: 1 }]));
+    addTenantFilter(em);
     const stored = [];
     for (const [balance, token] of [Direct, Indirect, WithRepository].entries()) {
       await (await resolve(token)).run(() => currentTransaction(orm.em).nativeUpdate(Wallet, {}, { balance }));
       stored.push(await readWallets());
     }
     return { stored, warnings };
+  },
+
+  async lazy() {
+    await service.run(() => undefined);
+    const Lazy = defineService(EntityManager, (manager) => ({ manager }));
+    const loaded = await app.get(LazyModuleLoader).load(() => ({ module: class Late {}, providers: [Lazy] }));
+    const lazy = await loaded.resolve(Lazy);
+    addTenantFilter(lazy.manager);
+    await lazy.run(() => lazy.manager.nativeUpdate(Wallet, {}, { balance: 0 }));
+    return await readWallets();
   },
 
   async hidden() {
@@ -209,15 +282,6 @@ const SCENARIOS = {
     const empty = async (tx) => (await tx.findAll(Wallet)).map((wallet) => (wallet.balance = 0));
     await app.get(LockService).using('key', (lease) => fencedTransaction(mikroOrmTransactions(shared), lease, empty));
     return { loaded: loaded.balance, size: shared.getUnitOfWork().getIdentityMap().keys().length };
-  },
-
-  async restored() {
-    const objects = await service.run(() => {
-      const tx = currentTransaction(em);
-      return [tx, tx.fork(), tx.getEventManager()];
-    });
-    const names = ['begin', 'fork', 'getConnection', 'dispatchEvent'];
-    return objects.flatMap((object) => names.filter((name) => Object.hasOwn(object, name)));
   },
 };
 

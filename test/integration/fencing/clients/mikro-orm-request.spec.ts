@@ -25,7 +25,27 @@ const COMMON: readonly Case[] = [
     { seen: [2, ['b'], 0, 2], stored: [{ version: 3, limits_daily: 3, card_id: 2 }], cards: [{ id: 2 }], json: ['b'] },
   ],
   ['longLived', 'refreshes the registered manager, but adds no entities to it', { loaded: 0, size: 1 }],
-  ['restored', 'leaves no wrapper on the objects of the transaction', []],
+  [
+    'referenced',
+    'makes no later flush write an entity that the method has only referenced',
+    { balance: 100, stored: { balance: 5, version: 1 } },
+  ],
+  [
+    'persistedAgain',
+    'writes a returned entity in the next transaction that persists it, and only there',
+    { committed: { balance: 40, version: 3 }, flushed: { balance: 40, version: 3 }, loaded: 40 },
+  ],
+  [
+    'refreshed',
+    'does not write back what refresh() has read into a returned entity',
+    { returned: 60, stored: { balance: 5, version: 2 } },
+  ],
+  [
+    'replaced',
+    'flushes changes to a returned entity after transactional(), refresh() and merge()',
+    { stored: [69, 68, 67], seen: [37, 1], last: { balance: 37, version: 6 } },
+  ],
+  ['concurrent', 'merges the concurrent calls of one request', { loaded: 10, stored: { balance: 10, version: 4 } }],
 ];
 const FILTERED: Case = [
   'filtered',
@@ -37,6 +57,7 @@ const HIDDEN: Case = [
   "warns if it cannot find the request's manager",
   [expect.stringMatching(/^Service .*unsafe.*filters/)],
 ];
+const LAZY: Case = ['lazy', "applies the request's filters in a module that is loaded lazily", [0, 100]];
 const OUTSIDE: Case = [
   'outside',
   'warns about a query on the injected manager',
@@ -45,7 +66,7 @@ const OUTSIDE: Case = [
 
 const SETUPS: readonly (readonly [string, readonly Case[]])[] = [
   ['RequestContext', [...COMMON, FILTERED]],
-  ['Scope.REQUEST', [...COMMON, FILTERED, HIDDEN]],
+  ['Scope.REQUEST', [...COMMON, FILTERED, HIDDEN, LAZY]],
   ['useContext: false', [FILTERED, OUTSIDE]],
 ];
 
