@@ -37,7 +37,8 @@ it('fences each tenant in its own database', async () => {
     fencedTransaction(client, lease, () => currentTransaction(pools[0]!).query(`INSERT INTO orders VALUES (${id})`));
   await Promise.all(pools.map((pool, id) => tenant.run(pool, () => createLocker().using(`key:${id}`, order(id)))));
   const read = (pool: Pool) => pool.query('SELECT id, resource FROM orders, nestjs_locked_fences');
-  const results = await Promise.all(pools.map((pool) => read(pool).finally(() => pool.end())));
+  const results = await Promise.all(pools.map(read));
+  await Promise.all(pools.map((pool) => pool.end()));
   expect(results.map(({ rows }): unknown => rows)).toEqual([0, 1].map((id) => [{ id, resource: `key:${id}` }]));
 });
 

@@ -28,7 +28,8 @@ describe('the driver `postgres`', () => {
   ])('%s commits, and warns only about version 3', async (name, expected) => {
     const client = await openClient(name, bank.url, 1);
     const lease = await createLocker().acquire('key');
-    await fencing.fencedTransaction(client.transactions, lease, () => client.write(1, 0)).finally(client.close);
+    await fencing.fencedTransaction(client.transactions, lease, () => client.write(1, 0));
+    await client.close();
     expect(await bank.balances()).toEqual([0, 100, 100]);
     expect(warnings).toEqual(expected);
   });
@@ -72,10 +73,11 @@ it('says that Sequelize 7 is not supported', async () => {
   const sequelize = new Sequelize({ dialect: PostgresDialect, url: bank.url });
   const lease = await createLocker().acquire('key');
   const calling = fencing.fencedTransaction(fencing.sequelizeTransactions(sequelize), lease, () => Promise.resolve());
-  await expect(calling.finally(() => sequelize.close())).rejects.toMatchObject({
+  await expect(calling).rejects.toMatchObject({
     code: 'LOCK_USAGE',
     message: expect.stringMatching(/Sequelize 7 is not supported/),
   });
+  await sequelize.close();
 });
 
 it('runs fenced transactions on PGlite, also after an idle one', async () => {

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { jest } from '@jest/globals';
 import { fencedTransaction, prismaTransactions } from '../../../../lib/fencing/index.js';
 import { captureWarnings } from '../../../support/capture-warnings.js';
 import { withSql } from '../../../support/clients/with-sql.js';
@@ -38,7 +39,11 @@ async function run(work: (tx: Prisma) => Promise<unknown>, { key = 'key', on = c
   const lease = await createLocker().acquire(key);
   // Shortens the server's timeouts, without the risk of losing the lease on a busy machine.
   Object.defineProperty(lease, 'lengthMs', { value: LEASE_MS });
-  return await fencedTransaction(on, lease, (tx) => work(tx as Prisma)).finally(() => lease.release());
+  try {
+    return await fencedTransaction(on, lease, (tx) => work(tx as Prisma));
+  } finally {
+    await lease.release();
+  }
 }
 
 beforeAll(() => Promise.all([installClient('prisma'), installClient('prisma-6')]), 600_000);
@@ -81,33 +86,71 @@ describe.each(['Prisma', 'Prisma 6'])('%s with row-level security', (name) => {
   });
 });
 
-describe.each(['Prisma', 'Prisma and nestjs-cls', 'Prisma 6'])('the pool of %s', (name) => {
-  beforeEach(() => open(name));
+describe.each([
+  ['Prisma', 'postgres'],
+  ['Prisma and nestjs-cls', 'postgres'],
+  ['Prisma 6', 'postgres'],
+  ['Prisma', 'mariadb'],
+  ['Prisma', 'mysql'],
+] as const)('the pool of %s on %s', (name, engine) => {
+  const server = engine === 'postgres' ? bank : useBank(engine);
+  const mistakes: Record<string, (readOutside: () => Promise<void>, tx: Prisma) => Promise<unknown>> = {
+    'waits for a second connection': (readOutside) => readOutside(),
+    'waits for one, and catches the errors': (readOutside) => Promise.allSettled([readOutside()]),
+    ...(name === 'Prisma' && { 'waits for one in a savepoint': (readOutside, tx) => tx.$transaction(readOutside) }),
+  };
 
-  it('recovers if every transaction waits for a second connection', async () => {
+  beforeEach(() => open(name, server.url));
+
+  it.each(Object.entries(mistakes))('recovers if every transaction %s', async (_, mistake) => {
     let [started, onFull] = [0, (): void => undefined];
     const full = new Promise<void>((resolve) => (onFull = resolve));
     const readOutside = async (id: number): Promise<void> => {
+      await client.write(id, 1);
       if (++started === POOL_SIZE) onFull();
       await full;
       await prisma.account.findMany();
       await client.write(id, 0);
     };
-    const calls = [1, 2, 3].map((id) => run(() => readOutside(id), { key: `key:${id}` }));
+    const calls = [1, 2, 3].map((id) => run((tx) => mistake(() => readOutside(id), tx), { key: `key:${id}` }));
     const reason = { code: 'LOCK_BACKEND', message: expect.stringMatching(/instead of currentTransaction\(\)/) };
-    expect(await Promise.allSettled(calls)).toMatchObject(calls.map(() => ({ reason })));
-    expect(await bank.balances()).toEqual([100, 100, 100]);
-    await run(() => client.write(1, 0));
-    expect(await bank.balances()).toEqual([0, 100, 100]);
+    // The first failure frees a connection, so a call that has been idle for less time may still commit.
+    const outcomes = await Promise.allSettled(calls);
+    const failures = outcomes.filter(({ status }) => status === 'rejected');
+    expect(failures).not.toEqual([]);
+    expect(failures).toMatchObject(failures.map(() => ({ reason })));
+    expect(await server.balances()).toEqual(outcomes.map(({ status }) => (status === 'rejected' ? 100 : 0)));
+    await Promise.all([1, 2, 3].map((id) => run(() => client.write(id, 7), { key: `key:${id}` })));
+    expect(await server.balances()).toEqual([7, 7, 7]);
   });
 
   it('lets a transaction that keeps working commit after several lease lengths', async () => {
     await run(async (tx) => {
-      await tx.$queryRawUnsafe(`SELECT 1 AS one FROM pg_sleep(${(1.5 * LEASE_MS) / 1000})`);
+      const seconds = (1.5 * LEASE_MS) / 1000;
+      await tx.$queryRawUnsafe(
+        engine === 'postgres' ? `SELECT 1 AS one FROM pg_sleep(${seconds})` : `SELECT SLEEP(${seconds})`,
+      );
       for (let balance = 30; balance >= 0; balance--) await client.write(1, balance).then(() => sleep(100));
     });
-    expect(await bank.balances()).toEqual([0, 100, 100]);
+    expect(await server.balances()).toEqual([0, 100, 100]);
   });
+});
+
+it('stops watching the connection when a call succeeds or fails', async () => {
+  await open('Prisma');
+  const query = jest.fn(client.transactions.query);
+  const on = { ...client.transactions, query };
+  await run(() => client.write(1, 0), { on });
+  await expect(run(() => Promise.reject(new Error('declined')), { on })).rejects.toThrow('declined');
+  query.mockClear();
+  // This call is probed after the two others would have been.
+  await run(
+    async () => {
+      while (!query.mock.calls.some(([, sql]) => sql === 'SELECT 1')) await client.read(1).then(() => sleep(100));
+    },
+    { on },
+  );
+  expect(new Set(query.mock.calls.map(([tx]) => tx).filter((tx) => tx !== prisma)).size).toBe(1);
 });
 
 it('warns that Prisma 6 without its engine leaks connections', async () => {
@@ -126,9 +169,11 @@ describe.each(['Prisma', 'Prisma 6'])('the errors of %s', (name) => {
       const writing = run(() => client.write(1, 0));
       const attempts = new Set<unknown>();
       const countAttempts = async (): Promise<void> => {
-        for (const end = Date.now() + 20_000; attempts.size < 2 && Date.now() < end; await sleep(20))
+        for (const end = Date.now() + 20_000; attempts.size < 2 && Date.now() < end;) {
           for (const row of await query('SELECT virtualtransaction AS id FROM pg_locks WHERE NOT granted'))
             attempts.add(row['id']);
+          await sleep(20);
+        }
         await query('ROLLBACK');
       };
       await Promise.all([writing, countAttempts()]);
