@@ -28,7 +28,8 @@ export function releaseWhenClosed(tx: Transaction, timeoutMs: number, isClosed: 
   const intervalMs = Math.ceil(timeoutMs / 1000) * 1000 + MARGIN_MS;
   let cancel: (() => void) | undefined;
   const schedule = (): void => {
-    cancel = startWatchdog(intervalMs, () => void check());
+    // Once the server has closed the connections, only this timer keeps a script from exiting in the middle of its call.
+    cancel = startWatchdog(intervalMs, () => void check(), true);
   };
   const check = async (): Promise<void> => {
     const hasClosed = await isClosed();

@@ -3,6 +3,7 @@ import { jest } from '@jest/globals';
 import { fencedTransaction, prismaTransactions } from '../../../../lib/fencing/index.js';
 import { captureWarnings } from '../../../support/capture-warnings.js';
 import { withSql } from '../../../support/clients/with-sql.js';
+import { runNode } from '../../../support/processes/run-node.js';
 import { startPostgres } from '../../../support/servers/sql-server.js';
 import { createLocker } from '../fencing.fixture.js';
 import { installClient, useBank } from './bank.fixture.js';
@@ -134,6 +135,12 @@ describe.each([
     });
     expect(await server.balances()).toEqual([0, 100, 100]);
   });
+});
+
+it('keeps a script alive until its stalled call has failed, and no longer', async () => {
+  await open('Prisma');
+  const result = await runNode(['test/integration/fencing/clients/prisma-stall.child.mjs', bank.url]);
+  expect(result).toEqual({ code: 0, output: 'LOCK_BACKEND\n' });
 });
 
 it('stops watching the connection when a call succeeds or fails', async () => {
