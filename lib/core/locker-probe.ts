@@ -8,7 +8,7 @@ import type { RecipeRegistry } from './recipes/recipe-registry.js';
 export interface LockerProbe {
   readonly context: LockerContext;
   readonly calls: Pick<CallList, 'finishRunning'>;
-  readonly queues: Pick<KeyQueueRegistry, 'values' | 'explainExpiry'>;
+  readonly queues: Pick<KeyQueueRegistry, 'values' | 'explainExpiry' | 'waitsForBusyKey'>;
   readonly recipes: Pick<RecipeRegistry, 'listJobs' | 'hasSteppedDown'>;
 }
 

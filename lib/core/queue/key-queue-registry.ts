@@ -10,6 +10,9 @@ import { ExclusiveKeyQueue } from './exclusive-key-queue.js';
 import type { KeyQueue } from './key-queue.js';
 import { SharedKeyQueue } from './shared-key-queue.js';
 
+/** The settings of a call whose signal no other call uses. */
+type CallIdentity = Pick<Settings, 'mode' | 'permits'> & { readonly signal: AbortSignal };
+
 /**
  * The local queues of one Locker: one for each combination of key, mode and permits. A queue exists while its key is
  * held or waited for.
@@ -58,12 +61,18 @@ export class KeyQueueRegistry {
     return this.#queues.values().flatMap((queue) => (storeKeys.has(queue.storeKey) ? queue.waitingCallers : []));
   }
 
-  /** Returns the error for a wait that ran out behind a call with these keys and settings: an outage, or `timeout`. */
-  explainExpiry(storeKeys: readonly string[], settings: Settings, waitedMs: number, timeout: LockError): LockError {
+  /** Whether the call with these keys and this signal is waiting for a key that is known to be busy. */
+  waitsForBusyKey(storeKeys: readonly string[], call: CallIdentity): boolean {
+    return this.#findAwaited(storeKeys, call).some((queue) => queue.hasSeenHolder);
+  }
+
+  /** Returns the error for a wait that ran out behind the call with these keys and this signal: an outage, or `timeout`. */
+  explainExpiry(storeKeys: readonly string[], call: CallIdentity, waitedMs: number, timeout: LockError): LockError {
     const now = this.context.clock.mono();
-    for (const storeKey of storeKeys) {
-      const queue = this.#queues.get(getName(storeKey, settings));
-      const error = queue?.requests.explainExpiry(now - waitedMs, now, () => timeout) ?? timeout;
+    const awaited = this.#findAwaited(storeKeys, call);
+    // A call that waits for none of its keys may be releasing some of them before it tries again.
+    for (const { requests } of awaited.length > 0 ? awaited : this.#find(storeKeys, call)) {
+      const error = requests.explainExpiry(now - waitedMs, now, () => timeout);
       if (error !== timeout) return error;
     }
     return timeout;
@@ -79,6 +88,16 @@ export class KeyQueueRegistry {
     const timer = this.context.clock.setTimer(() => undefined, keepAliveMs, true);
     await new Promise<void>((resolve) => (this.#onEmpty = resolve));
     timer.cancel();
+  }
+
+  #find(storeKeys: readonly string[], call: CallIdentity): KeyQueue[] {
+    return storeKeys.flatMap((storeKey) => this.#queues.get(getName(storeKey, call)) ?? []);
+  }
+
+  #findAwaited(storeKeys: readonly string[], call: CallIdentity): KeyQueue[] {
+    return this.#find(storeKeys, call).filter(({ waitingCallers }) =>
+      waitingCallers.some(({ settings }) => settings.signal === call.signal),
+    );
   }
 }
 

@@ -95,6 +95,11 @@ export abstract class KeyQueue implements AcquireLoopListener {
     return this.waiters.requests;
   }
 
+  /** Whether the waiters are behind a holder, in this process or in another one. */
+  get hasSeenHolder(): boolean {
+    return this.#hasSeenBusy || this.leases.length > 0;
+  }
+
   /** Oldest first. */
   get waitingCallers(): Waiter<HeldLease>[] {
     return this.waiters.toArray();
@@ -169,7 +174,7 @@ export abstract class KeyQueue implements AcquireLoopListener {
         },
         reject: (error) => {
           const createRetryRequest = (): ReleaseRequest => ({ used, keepMs: Math.max(0, keepUntil - clock.mono()) });
-          const onReply = (): void => this.requests.recordReply(clock.mono());
+          const onReply = (): void => this.#onRetryAnswered();
           this.reportFailure(
             client.retryRelease(this.storeKey, hold, createRetryRequest, monitor.mayBeHeldUntil, onReply),
           );
@@ -195,6 +200,13 @@ export abstract class KeyQueue implements AcquireLoopListener {
   #clearLoop(): void {
     this.#acquireLoop = undefined;
     this.#hasSeenBusy = false;
+  }
+
+  #onRetryAnswered(): void {
+    const now = this.context.clock.mono();
+    this.requests.recordReply(now);
+    // The reply to a release does not answer an acquire request that was sent in the meantime.
+    if (this.#acquireLoop && !this.#hasSeenBusy) this.requests.recordRequest(now);
   }
 
   #onReleaseSettled(lease: HeldLease | undefined): void {

@@ -45,17 +45,24 @@ class Entry implements FifoEntry<Entry> {
   /** Called when the entry becomes the first of its queue. */
   wake: (() => void) | undefined;
   readonly cancellation = new AbortController();
+  /** Aborts with `cancellation` or with the caller's signal. */
+  readonly signal: AbortSignal;
   readonly since = systemClock.mono();
 
   constructor(
     readonly settings: Settings,
     readonly isUnacked: boolean,
-  ) {}
+  ) {
+    const { signal } = this.cancellation;
+    this.signal = settings.signal ? AbortSignal.any([settings.signal, signal]) : signal;
+  }
 }
 
 class EventQueue extends Fifo<Entry> {
-  /** Why the first event is still waiting, if the reason is not a busy lock. */
+  /** Why the latest attempt failed, if the reason was not a busy lock. */
   failure: unknown;
+  /** When the wait of an event last ended with the lock busy. The Locker forgets this once that event has left. */
+  busyAt = -Infinity;
 }
 
 const backlogs = new WeakMap<Locker, Backlog>();
@@ -95,10 +102,7 @@ class Backlog {
     this.#unfinished++;
     const leave = (): void => this.#leave(id, queue, entry);
     try {
-      const { signal: callerSignal } = attempt.settings;
-      const { signal: ownSignal } = entry.cancellation;
-      const signal = callerSignal ? AbortSignal.any([callerSignal, ownSignal]) : ownSignal;
-      const wait = { entry, queue, signal, deadline: entry.since + waitMs };
+      const wait = { entry, queue, signal: entry.signal, deadline: entry.since + waitMs };
       if (queue.head !== entry) await this.#waitUntilFirst(attempt, wait);
       return await this.#acquireWithRetry(attempt, wait, leave);
     } catch (error) {
@@ -165,12 +169,16 @@ class Backlog {
     }
     const { head } = queue;
     if (!head || head === entry) return;
+    const { queues } = getProbe(this.locker);
+    const firstCall = { ...head.settings, signal: head.signal };
     // During an outage the key is not known to be busy, so `onBusy` must not apply.
-    if (queue.failure !== undefined) throw this.#reportCall(attempt, queue.failure as Error, waitedMs);
+    if (queue.failure !== undefined && !queues.waitsForBusyKey(attempt.storeKeys, firstCall))
+      throw this.#reportCall(attempt, queue.failure as Error, waitedMs);
     // The first event may still be waiting for a reply.
-    const timeout = new LockTimeoutError(waitedMs, this.#errorContext(attempt));
-    const error = getProbe(this.locker).queues.explainExpiry(attempt.storeKeys, head.settings, waitedMs, timeout);
-    throw this.#refuse(attempt, error, waitedMs);
+    const createTimeout = (): LockError => new LockTimeoutError(waitedMs, this.#errorContext(attempt));
+    const error = queues.explainExpiry(attempt.storeKeys, firstCall, waitedMs, createTimeout());
+    const wasSeenBusy = isUnansweredTimeout(error) && queue.busyAt >= entry.since;
+    throw this.#refuse(attempt, wasSeenBusy ? createTimeout() : error, waitedMs);
   }
 
   async #acquireWithRetry(attempt: LockAttempt, wait: Wait, onStart: () => void): Promise<unknown> {
@@ -192,6 +200,7 @@ class Backlog {
         if (!isTimeout && retry === 0) getMessageLog(this.locker).add(attempt.handler, 'delayed', error);
         queue.failure = isTimeout ? undefined : error;
         const now = systemClock.mono();
+        if (isTimeout) queue.busyAt = Math.min(now, deadline);
         if (now >= deadline)
           throw isTimeout ? new LockTimeoutError(now - entry.since, this.#errorContext(attempt)) : error;
         const delayMs = jittered(exponentialDelay(retry, FIRST_RETRY_MS, MAX_RETRY_MS));

@@ -141,6 +141,15 @@ describe('the end of a wait while a request has no reply', () => {
       expect(await call(key, 30)).toBe('busy');
     });
 
+    it('is an outage for a caller whose own request remains unanswered', async () => {
+      const own = await fixture.locker.acquire('k');
+      fixture.backend.next.release = [reset];
+      fixture.backend.always.acquire = never;
+      const released = watch(own.release());
+      expect(await call('k', 1_500)).toBe('unavailable');
+      expect(released.error).toMatchObject({ code: 'LOCK_BACKEND' });
+    });
+
     it("is a timeout for a caller that still waits for a permit in the backend's queue", async () => {
       const backend = new QueueingBackend(fixture.clock, fixture.real);
       const locker = new Locker(backend, { clock: fixture.clock });

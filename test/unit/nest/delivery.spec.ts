@@ -1,8 +1,12 @@
+import { setImmediate } from 'node:timers/promises';
 import { type ExecutionContext, Logger } from '@nestjs/common';
 import { EventPattern } from '@nestjs/microservices';
 import { LockBackendError, LockBusyError, Locker, LockQuotaError, LockTimeoutError, memory } from 'nestjs-locked';
+import { getBacklog } from '../../../lib/nest/messages/backlog.js';
 import { type Delivery, getDelivery } from '../../../lib/nest/messages/delivery.js';
 import type { HandlerCall } from '../../../lib/nest/messages/lock-attempt.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
+import { gate } from '../core/support/fixture.js';
 
 class Consumer {
   @EventPattern('paid')
@@ -79,6 +83,77 @@ describe('an event in the backlog', () => {
     await expect(deliver({ settings, limitsWait: true })).resolves.toBe('LOCK_TIMEOUT');
     await lease.release();
     await expect(first).resolves.toBe('handled');
+  });
+
+  it.each([
+    ['one key', 'order', 'exclusive'],
+    ['several keys', ['customer', 'order'], 'exclusive'],
+    ['a shared lock', 'order', 'shared'],
+  ] as const)('calls onBusy if an earlier event found the key busy during its wait (%s)', async (_, keys, mode) => {
+    const backend = memory();
+    await locker.close();
+    locker = new Locker(backend);
+    const holder = new Locker(backend);
+    await holder.acquire('order');
+    const deliverWith = (wait: number): Promise<unknown> => {
+      const settings = locker.prepare({ mode, wait, onBusy: () => 'busy' });
+      return deliver({ settings, limitsWait: true, resolveKeys: () => keys });
+    };
+    const [first, second, third] = [deliverWith(100), deliver({ resolveKeys: () => keys }), deliverWith(400)];
+    // The request of the second event is in flight when the wait of the third one ends.
+    const acquire = backend.acquire.bind(backend);
+    backend.acquire = async (request) => {
+      if (getBacklog(locker).queuedCalls.length === 1) await third.catch(() => undefined);
+      return await acquire(request);
+    };
+    try {
+      await expect(first).resolves.toBe('busy');
+      await expect(third).resolves.toBe('busy');
+    } finally {
+      await holder.close({ drain: 0 });
+      await second.catch(() => undefined);
+    }
+  });
+
+  it.each([20, 800])('calls onBusy after %d ms although another call has no reply for its next key', async (wait) => {
+    const backend = memory();
+    await locker.close();
+    locker = new Locker(backend);
+    const lease = await locker.acquire('order');
+    const resolveKeys = (): string[] => ['order', 'stock'];
+    const first = deliver({ resolveKeys });
+    // Lets the first event release the free key again.
+    await setImmediate();
+    const acquire = backend.acquire.bind(backend);
+    const reply = gate();
+    backend.acquire = (request) => reply.opened.then(() => acquire(request));
+    const other = locker.using('stock', () => undefined);
+    const settings = locker.prepare({ wait, onBusy: () => 'busy', onUnavailable: () => 'unavailable' });
+    const result = await deliver({ settings, limitsWait: true, resolveKeys }).catch((error: unknown) => error);
+    reply.open();
+    await Promise.all([lease.release(), first, other]);
+    expect(result).toBe('busy');
+  });
+
+  it('calls onBusy behind an event that has outlasted an outage and found the key busy', async () => {
+    const backend = memory();
+    await locker.close();
+    locker = new Locker(backend);
+    const holder = new Locker(backend);
+    await holder.acquire('order');
+    const acquire = backend.acquire.bind(backend);
+    let hasReplied = false;
+    backend.acquire = () => {
+      backend.acquire = (request) => ((hasReplied = true), acquire(request));
+      throw new LockBackendError('No connection.', { outcome: 'not-applied' });
+    };
+    const first = deliver();
+    await pollUntil('the backend has replied', async () => hasReplied);
+    const settings = locker.prepare({ wait: 20, onBusy: () => 'busy', onUnavailable: () => 'unavailable' });
+    const result = await deliver({ settings, limitsWait: true }).catch((error: unknown) => error);
+    await holder.close({ drain: 0 });
+    await first;
+    expect(result).toBe('busy');
   });
 
   describe.each([
