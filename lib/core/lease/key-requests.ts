@@ -37,6 +37,15 @@ export class KeyRequests {
     this.#lastSeenAt = at;
   }
 
+  /**
+   * Records that a release has found its hold lost. A driver may decide that without the server, as ZooKeeper's does when
+   * its session expires, so it does not show that later requests are only waiting for a connection.
+   */
+  recordLoss(at: number): void {
+    this.#unansweredSince = Infinity;
+    this.recordReply(at);
+  }
+
   recordFailure(error: unknown): void {
     const { outages, clock } = this.context;
     if (isOutage(error)) outages.onFailure(this.storeKey, error, clock.mono());

@@ -168,7 +168,8 @@ export abstract class KeyQueue implements AcquireLoopListener {
         resolve: (wasHeld) => {
           // Only the release has revealed this loss, so it has not been logged yet.
           if (!wasHeld && lease && !lease.lostReason) this.context.incidents.onLost(lease, 'taken');
-          this.requests.recordReply(clock.mono());
+          if (wasHeld) this.requests.recordReply(clock.mono());
+          else this.requests.recordLoss(clock.mono());
           this.#onReleaseSettled(lease);
           resolve(wasHeld ? { released: true } : { released: false, reason: 'taken' });
         },

@@ -130,6 +130,15 @@ describe('the end of a wait while a request has no reply', () => {
     expect(waiting.error).toMatchObject({ code: 'LOCK_BACKEND', cause });
   });
 
+  it('is an outage if the driver only reports an earlier release as lost, as after a session expiry', async () => {
+    const lease = await fixture.locker.acquire('other');
+    fixture.backend.next.release = [() => pause(fixture.clock, 900).then(() => false as never)];
+    fixture.backend.next.acquire = [never];
+    const released = lease.release();
+    expect(await call('k', 1_000)).toBe('unavailable');
+    expect(await released).toMatchObject({ released: false });
+  });
+
   describe('after a release has failed and its retry has succeeded', () => {
     const reset = fails(new Error('Connection reset.'));
 
