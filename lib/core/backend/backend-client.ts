@@ -98,7 +98,7 @@ export class BackendClient {
     hold: Hold,
     request: () => ReleaseRequest,
     until: number,
-    onReply: () => void,
+    onReply: (wasHeld: boolean) => void,
   ): Promise<void> {
     const attempt = (): Promise<void> => this.release(key, hold, request()).then(onReply);
     await this.background.track(this.background.retryUntil(attempt, until));

@@ -38,11 +38,11 @@ export class KeyRequests {
   }
 
   /**
-   * Records that a release has found its hold lost. A driver may decide that without the server, as ZooKeeper's does when
-   * its session expires, so it does not show that later requests are only waiting for a connection.
+   * A driver can report a hold as lost without asking the server, as ZooKeeper's does when its session expires. Such a
+   * result is no sign that later requests are only waiting for a connection.
    */
-  recordLoss(at: number): void {
-    this.#unansweredSince = Infinity;
+  recordReleaseReply(at: number, wasHeld: boolean): void {
+    if (!wasHeld) this.#unansweredSince = Infinity;
     this.recordReply(at);
   }
 

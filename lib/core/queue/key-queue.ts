@@ -168,14 +168,13 @@ export abstract class KeyQueue implements AcquireLoopListener {
         resolve: (wasHeld) => {
           // Only the release has revealed this loss, so it has not been logged yet.
           if (!wasHeld && lease && !lease.lostReason) this.context.incidents.onLost(lease, 'taken');
-          if (wasHeld) this.requests.recordReply(clock.mono());
-          else this.requests.recordLoss(clock.mono());
+          this.requests.recordReleaseReply(clock.mono(), wasHeld);
           this.#onReleaseSettled(lease);
           resolve(wasHeld ? { released: true } : { released: false, reason: 'taken' });
         },
         reject: (error) => {
           const createRetryRequest = (): ReleaseRequest => ({ used, keepMs: Math.max(0, keepUntil - clock.mono()) });
-          const onReply = (): void => this.#onRetryAnswered();
+          const onReply = (wasHeld: boolean): void => this.#onRetryAnswered(wasHeld);
           this.reportFailure(
             client.retryRelease(this.storeKey, hold, createRetryRequest, monitor.mayBeHeldUntil, onReply),
           );
@@ -203,9 +202,9 @@ export abstract class KeyQueue implements AcquireLoopListener {
     this.#hasSeenBusy = false;
   }
 
-  #onRetryAnswered(): void {
+  #onRetryAnswered(wasHeld: boolean): void {
     const now = this.context.clock.mono();
-    this.requests.recordReply(now);
+    this.requests.recordReleaseReply(now, wasHeld);
     // The reply to a release does not answer an acquire request that was sent in the meantime.
     if (this.#acquireLoop && !this.#hasSeenBusy) this.requests.recordRequest(now);
   }
