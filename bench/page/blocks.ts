@@ -44,10 +44,9 @@ function renderEnvironment(): string {
   const results = PLAN.flatMap(({ name }) => readResult(name) ?? []);
   const list = (texts: readonly string[]): string => [...new Set(texts)].join(', ');
   const versions = results.flatMap((result) => Object.entries(result.versions).map((pair) => pair.join(' ')));
-  const commits = new Set(results.map(({ commit }) => commit));
   return [
     `- **Machine:** ${list(results.map(({ machine }) => machine))}`,
-    `- **Commit:** ${commits.size === 1 ? list([...commits]) : 'mixed; run `npm run bench -- --report` to measure one'}`,
+    `- **Commit:** ${list(results.map(({ commit }) => commit))}`,
     `- **Versions:** ${list(versions)}`,
   ].join('\n');
 }
