@@ -206,7 +206,7 @@ export interface Hold {
   readonly renewal?: Promise<number | false>;
   /** The effective permit limit, if it is lower than the requested `permits`. */
   readonly permits?: number | undefined;
-  /** For backends with sessions: whether the hold has ended with its session. */
+  /** For backends with sessions: whether the hold has ended with its session, before or during its release. */
   readonly isLost?: boolean;
   /**
    * For backends with sessions: reports each state change to `watcher` as soon as it happens, until the hold is

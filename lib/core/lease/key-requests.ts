@@ -37,15 +37,6 @@ export class KeyRequests {
     this.#lastSeenAt = at;
   }
 
-  /**
-   * A driver can report a hold as lost without asking the server, as ZooKeeper's does when its session expires. Such a
-   * result is no sign that later requests are only waiting for a connection.
-   */
-  recordReleaseReply(at: number, wasHeld: boolean): void {
-    if (!wasHeld) this.#unansweredSince = Infinity;
-    this.recordReply(at);
-  }
-
   recordFailure(error: unknown): void {
     const { outages, clock } = this.context;
     if (isOutage(error)) outages.onFailure(this.storeKey, error, clock.mono());

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import type { ReleaseRequest } from '../contract/backend.js';
+import type { Hold, ReleaseRequest } from '../contract/backend.js';
 import { AcquireLoop, type AcquireLoopListener } from './acquire-loop.js';
 import type { LockerContext } from '../lease/context.js';
 import type { LockError } from '../contract/errors.js';
@@ -168,13 +168,13 @@ export abstract class KeyQueue implements AcquireLoopListener {
         resolve: (wasHeld) => {
           // Only the release has revealed this loss, so it has not been logged yet.
           if (!wasHeld && lease && !lease.lostReason) this.context.incidents.onLost(lease, 'taken');
-          this.requests.recordReleaseReply(clock.mono(), wasHeld);
+          this.#recordReleaseResult(hold, wasHeld);
           this.#onReleaseSettled(lease);
           resolve(wasHeld ? { released: true } : { released: false, reason: 'taken' });
         },
         reject: (error) => {
           const createRetryRequest = (): ReleaseRequest => ({ used, keepMs: Math.max(0, keepUntil - clock.mono()) });
-          const onReply = (wasHeld: boolean): void => this.#onRetryAnswered(wasHeld);
+          const onReply = (wasHeld: boolean): void => this.#recordReleaseResult(hold, wasHeld);
           this.reportFailure(
             client.retryRelease(this.storeKey, hold, createRetryRequest, monitor.mayBeHeldUntil, onReply),
           );
@@ -202,9 +202,11 @@ export abstract class KeyQueue implements AcquireLoopListener {
     this.#hasSeenBusy = false;
   }
 
-  #onRetryAnswered(wasHeld: boolean): void {
+  #recordReleaseResult(hold: Hold, wasHeld: boolean): void {
+    // A session can end without a reply from the server, so this result does not show that the backend works.
+    if (!wasHeld && hold.isLost) return;
     const now = this.context.clock.mono();
-    this.requests.recordReleaseReply(now, wasHeld);
+    this.requests.recordReply(now);
     // The reply to a release does not answer an acquire request that was sent in the meantime.
     if (this.#acquireLoop && !this.#hasSeenBusy) this.requests.recordRequest(now);
   }

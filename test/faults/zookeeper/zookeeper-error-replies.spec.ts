@@ -103,6 +103,19 @@ describe('zookeeper: error replies', () => {
     expect(await lease.release()).toEqual({ released: true });
   });
 
+  it.each([
+    ['its session ends', SESSION_EXPIRED, true],
+    ['the server has no such node', NO_NODE, false],
+  ])('tells through isLost that a release has failed because %s', async (_, code, isLost) => {
+    const { signal } = new AbortController();
+    const owner = { owner: randomUUID(), leaseMs: 10_000, turns: 1, mode: 'exclusive' as const };
+    const hold = await fixture.open(proxy.url).acquire({ ...owner, key, signal, mayWait: false });
+    if (isBusy(hold)) throw new Error('Expected a grant, but the key is busy.');
+    injectError(proxy, 'remove', code, { times: 1 });
+    expect(await hold.release({ used: 1 })).toBe(false);
+    expect(hold.isLost).toBe(isLost);
+  });
+
   it('recreates a parent node that disappears right after its creation, up to a limit', async () => {
     await locker.using(`${key}-other`, () => Promise.resolve());
     const countRejected = injectError(proxy, 'create', NO_NODE, { containing: '-lock-', times: 5, isApplied: false });

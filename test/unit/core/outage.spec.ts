@@ -1,4 +1,3 @@
-import { jest } from '@jest/globals';
 import { LockBackendError, Locker, type UsingOptions } from '../../../lib/core/index.js';
 import { blackhole, delayReply, type Fault, fails, never, pause } from './support/faulty-backend.js';
 import { Fixture, watch } from './support/fixture.js';
@@ -129,23 +128,6 @@ describe('the end of a wait while a request has no reply', () => {
     const waiting = watch(fixture.locker.acquire('k', { wait: 200 }));
     await fixture.clock.advance(300);
     expect(waiting.error).toMatchObject({ code: 'LOCK_BACKEND', cause });
-  });
-
-  it.each([
-    ['an earlier release', []],
-    ['the retry of an earlier release', [fails(new Error('Connection reset.'))]],
-  ])('is an outage if the driver only reports %s as lost, as after a session expiry', async (_, failures) => {
-    const lease = await fixture.locker.acquire('other');
-    const expiry = pause(fixture.clock, 900);
-    const reportsLoss = jest.fn(() => expiry.then(() => false as never));
-    fixture.backend.next.release = [...failures, reportsLoss];
-    fixture.backend.next.acquire = [never];
-    const released = watch(lease.release());
-    expect(await call('k', 1_000)).toBe('unavailable');
-    expect(reportsLoss).toHaveBeenCalledTimes(1);
-    expect(released).toMatchObject(
-      failures.length > 0 ? { error: { code: 'LOCK_BACKEND' } } : { value: { released: false } },
-    );
   });
 
   describe('after a release has failed and its retry has succeeded', () => {

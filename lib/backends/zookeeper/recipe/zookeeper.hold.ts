@@ -61,6 +61,8 @@ export class ZookeeperHold implements Hold, SessionListener {
     return (this.#released ??= this.#release(keepMs).then(
       (released) => {
         this.#released = Promise.resolve(false);
+        // A release stops listening to the session, which may have ended since.
+        if (!released && this.session.endSignal.aborted) this.isLost = true;
         return released;
       },
       (error: unknown) => {

@@ -92,6 +92,8 @@ export class FaultyBackend implements LockBackend {
   readonly shares = true;
   readonly maxTurns = 2 ** 16;
   readonly calls: Call[] = [];
+  /** The value of `isLost` on every hold. */
+  hasSessionEnded = false;
   readonly #grants: Grant[] = [];
   /** The fault for every call of an operation. */
   readonly always: Partial<Record<Operation, Fault>> = {};
@@ -160,7 +162,11 @@ export class FaultyBackend implements LockBackend {
   protected wrap(hold: Hold, { key, owner }: AcquireRequest): Hold {
     const grant = { key, owner, first: hold.first, count: hold.count, deadline: hold.deadline };
     this.#grants.push(grant);
+    const hasSessionEnded = (): boolean => this.hasSessionEnded;
     return {
+      get isLost() {
+        return hasSessionEnded();
+      },
       first: hold.first,
       count: hold.count,
       deadline: hold.deadline,
