@@ -66,6 +66,7 @@ export class AcquireLoop<Granted> {
   #hasQueueEntry: boolean;
   /** The most recent request, if any. */
   #request: KeyQueueRequest | undefined;
+  #isAwaitingReply = false;
 
   constructor(
     private readonly context: LockerContext,
@@ -80,9 +81,14 @@ export class AcquireLoop<Granted> {
     this.#isRegisteredAsWaiter = this.#hasQueueEntry = queuedOwner !== undefined;
   }
 
+  /** Whether the backend has not replied to the most recent request, not even by queueing it. */
+  get isAwaitingReply(): boolean {
+    return this.#isAwaitingReply;
+  }
+
   /** Called when a blocking backend has queued the request. The backend then sends nothing more until the grant. */
   onQueued(): void {
-    this.waiters.requests.recordReply(this.context.clock.mono());
+    this.#recordReply(this.context.clock.mono());
     // The backend works again. If this request fails too, the field is set again, so the loop still abandons it.
     this.#failingSince = undefined;
     this.listener.onBusy();
@@ -90,7 +96,7 @@ export class AcquireLoop<Granted> {
 
   /** Called when the backend replies, but other requests get in the way. The key need not be busy. */
   onContended(): void {
-    this.waiters.requests.recordReply(this.context.clock.mono());
+    this.#recordReply(this.context.clock.mono());
   }
 
   /**
@@ -113,6 +119,7 @@ export class AcquireLoop<Granted> {
       return;
     }
     const { clock, client } = this.context;
+    this.#isAwaitingReply = true;
     this.waiters.requests.recordRequest(now);
     const attempt: Attempt = { mono: now, wall: clock.wall(), settings: head.settings, wasLate };
     client.acquire((this.#request = this.#createRequest(head)), {
@@ -134,7 +141,7 @@ export class AcquireLoop<Granted> {
   #handleReply(reply: Hold | Busy, attempt: Attempt): HoldMonitor | undefined {
     const now = this.context.clock.mono();
     if (isBusy(reply)) {
-      this.waiters.requests.recordReply(now);
+      this.#recordReply(now);
       this.#failingSince = undefined;
       this.#scheduleRetry(reply, attempt.mono);
     } else if (isProvisional(reply, attempt.settings.leaseMs)) {
@@ -163,12 +170,17 @@ export class AcquireLoop<Granted> {
   #accept(grant: ConfirmedGrant, attempt: Attempt, now: number): HoldMonitor | undefined {
     const { clock, client } = this.context;
     const { hold, deadline } = grant;
-    this.waiters.requests.recordReply(now);
+    this.#recordReply(now);
     if (hasHalfLeft(deadline, getHoldLengthMs(hold, attempt.settings.leaseMs), now) && !hold.isLost) {
       return new HoldMonitor(grant, this.storeKey, attempt.settings, attempt, now, client, clock);
     }
     this.#handleLateGrant(hold, attempt).catch((error: unknown) => this.#handleError(error, attempt.mono));
     return undefined;
+  }
+
+  #recordReply(now: number): void {
+    this.#isAwaitingReply = false;
+    this.waiters.requests.recordReply(now);
   }
 
   #scheduleRetry(reply: Busy | LockBackendError, triedAt: number): void {

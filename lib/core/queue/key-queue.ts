@@ -208,7 +208,7 @@ export abstract class KeyQueue implements AcquireLoopListener {
     const now = this.context.clock.mono();
     this.requests.recordReply(now);
     // The reply to a release does not answer an acquire request that was sent in the meantime.
-    if (this.#acquireLoop && !this.#hasSeenBusy) this.requests.recordRequest(now);
+    if (this.#acquireLoop?.isAwaitingReply) this.requests.recordRequest(now);
   }
 
   #onReleaseSettled(lease: HeldLease | undefined): void {

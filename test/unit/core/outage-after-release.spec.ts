@@ -70,6 +70,20 @@ describe.each([
     expect(released.value).toEqual({ released: true });
   });
 
+  it.each(['onContended', 'onQueued'] as const)(
+    'is a timeout if the backend has called %s for its request',
+    async (event) => {
+      const lease = await locker.acquire('k');
+      backend.next.release = [delayReply(100)];
+      backend.acquire = (request) =>
+        pause(clock, 10)
+          .then(() => request[event]?.())
+          .then(never);
+      watch(lease.release());
+      expect(await call(2_000)).toBe('busy');
+    },
+  );
+
   it.each([
     [1, 400, 600],
     [150, 10, 1_000],
