@@ -164,6 +164,11 @@ export class Fleet extends Scheduler {
     this.history.push(`${this.now.toFixed(3)} ${name} ${event}`);
   }
 
+  /** When a swap of this process last reached the record, or 0. */
+  findLastSwap({ name }: Process, id: string): number {
+    return Number.parseFloat(this.history.findLast((entry) => entry.includes(` ${name} swap ${id} `)) ?? '0');
+  }
+
   /** @throws the first error of a task */
   override async advance(ms: number, isDone?: () => boolean): Promise<void> {
     await super.advance(ms, () => this.errors.length > 0 || isDone?.() === true);

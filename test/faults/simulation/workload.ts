@@ -5,6 +5,7 @@ import {
   isLockError,
   type Lease,
   type LockError,
+  type LockTimeoutError,
   type UsingOptions,
 } from '../../../lib/core/index.js';
 import type { Checker, Claim } from './checker.js';
@@ -98,8 +99,14 @@ export class Workload {
           claims.length === 0 || isRevoked() || !wasValidAt(fleet.now),
           'a call reported the loss of a valid lease',
         );
-      else if (wait > 0 && process.stoppedUntil < calledAt && this.phase === 'healthy')
-        checker.expect(Math.abs(fleet.now - calledAt - wait) < 300, 'a call did not time out after its `wait`');
+      else if (wait > 0 && process.stoppedUntil < calledAt && this.phase === 'healthy') {
+        const { waitedMs } = error as LockTimeoutError;
+        // A call with two keys releases the first before it throws, and that release can lose several races.
+        const releasedAt = keys.length > 1 ? fleet.findLastSwap(process, `lock:${keys.toSorted()[0]}`) : 0;
+        const delayMs = fleet.now - Math.max(calledAt + wait, releasedAt);
+        const isPunctual = Math.abs(waitedMs - wait) < 300 && Math.abs(delayMs) < 300;
+        checker.expect(isPunctual, 'a call did not time out after its `wait`');
+      }
       throw error;
     }
   }
