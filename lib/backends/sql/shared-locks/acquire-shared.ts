@@ -68,9 +68,10 @@ function createJoinChange(request: AcquireRequest, giveUpAt: number): RowChange<
     const blockedMs = blockedForMs(snapshot, holders, permits, getYieldMs(request));
     if (blockedMs > 0) return { busy: true, remainingMs: blockedMs };
     if (change.conflicts > 0 && systemClock.mono() > giveUpAt) return { busy: true, remainingMs: 0 };
+    if (snapshot.remainingMs > 0) return addHolder(draft, request);
     // The last holder has just left, so the next attempt can take the row as the first holder.
-    if (snapshot.remainingMs <= 0) throw new RowChangedError();
-    return addHolder(draft, request);
+    change.conflicts++;
+    throw new RowChangedError();
   });
   return change;
 }

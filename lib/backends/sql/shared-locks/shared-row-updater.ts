@@ -29,7 +29,7 @@ export class RowDraft {
 
 /** One caller's edit of the holder list: a join, a renewal or a release. */
 export class RowChange<T> {
-  /** How many compare-and-swaps with this change have failed. */
+  /** How often a concurrent update has kept this change from being applied. */
   conflicts = 0;
 
   constructor(
