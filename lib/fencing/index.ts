@@ -6,11 +6,11 @@
  */
 
 export type { SqlEngine, SqlEngineName } from '../sql-common/engine.js';
-export { clsTransactions } from './clients/cls.client.js';
-export { currentTransaction, insideTransaction } from './clients/current-transaction.js';
-export { fencedTransaction } from './clients/fenced.transaction.js';
-export { mikroOrmTransactions } from './clients/mikro-orm.client.js';
-export { mongooseTransactions } from './clients/mongoose.client.js';
+export { clsTransactions } from './clients/nestjs-cls/cls.client.js';
+export { currentTransaction, insideTransaction } from './transaction/current-transaction.js';
+export { fencedTransaction } from './fenced-transaction.js';
+export { mikroOrmTransactions } from './clients/mikro-orm/mikro-orm.client.js';
+export { mongooseTransactions } from './clients/mongodb/mongoose.client.js';
 export {
   drizzleTransactions,
   knexTransactions,
@@ -18,19 +18,19 @@ export {
   prismaTransactions,
   sequelizeTransactions,
 } from './clients/orm.clients.js';
-export { mysql2Transactions, pgTransactions } from './clients/pool.clients.js';
+export { mysql2Transactions, pgTransactions } from './clients/pools/pool.client.js';
 export type {
   AnyTransactionClient,
   FencedTransactionOptions,
   MongooseTransactionClient,
   TransactionClient,
   TransactionOf,
-} from './clients/transaction-client.js';
-export type { FenceExecutor } from './executor.js';
-export { fenceTableDdl } from './fence.ddl.js';
-export type { FenceOptions } from './fence.options.js';
-export type { Fence } from './to-fencing-tokens.js';
-export type { FencingToken } from './fencing-token.js';
-export { guard, type GuardOptions } from './guard.js';
-export { parseFencingToken } from './parse-fencing-token.js';
-export { resetFence } from './reset-fence.js';
+} from './transaction/transaction-client.js';
+export type { FenceExecutor } from './check/executor.js';
+export { fenceTableDdl } from './check/fence.ddl.js';
+export type { FenceOptions } from './check/fence.options.js';
+export type { Fence } from './check/to-fencing-tokens.js';
+export type { FencingToken } from './check/fencing-token.js';
+export { guard, type GuardOptions } from './check/guard.js';
+export { parseFencingToken } from './check/parse-fencing-token.js';
+export { resetFence } from './check/reset-fence.js';

@@ -3,13 +3,13 @@ import { checkDriverVersion } from '../../core/backend/driver-package.js';
 import type { LockBackend } from '../../core/contract/backend.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { assertKnownOptions } from '../../core/contract/option-checks.js';
-import { validateCollectionName } from '../../fencing/mongodb/collection-name.js';
+import { validateCollectionName } from '../../fencing/clients/mongodb/collection-name.js';
 import {
   getDb,
   isMongooseConnection,
   type MongodbDatabase,
   type MongooseConnection,
-} from '../../fencing/mongodb/database.js';
+} from '../../fencing/clients/mongodb/database.js';
 import { compareAndSwapBackend, type CompareAndSwapOptions } from '../compare-and-swap/index.js';
 import { MongodbAdapter } from './mongodb.adapter.js';
 import { BACKEND_NAME } from './mongodb.errors.js';

@@ -1,5 +1,5 @@
 import { EntitySchema } from 'typeorm';
-import { DEFAULT_FENCE_TABLE } from '../../fencing/fence.options.js';
+import { DEFAULT_FENCE_TABLE } from '../../fencing/check/fence.options.js';
 import { parseEngineName, type SqlEngineName } from '../../sql-common/engine.js';
 import { validateTableName } from '../../sql-common/table-name.js';
 

@@ -1,9 +1,9 @@
 import type { MigrationInterface, QueryRunner } from 'typeorm';
-import { fenceTableDdl } from '../../fencing/fence.ddl.js';
-import { DEFAULT_FENCE_TABLE } from '../../fencing/fence.options.js';
+import { fenceTableDdl } from '../../fencing/check/fence.ddl.js';
+import { DEFAULT_FENCE_TABLE } from '../../fencing/check/fence.options.js';
 import type { SqlEngineName } from '../../sql-common/engine.js';
 import { validateTableName } from '../../sql-common/table-name.js';
-import { getDataSource } from '../../fencing/typeorm/data-source.js';
+import { getDataSource } from '../../fencing/clients/typeorm/data-source.js';
 
 /**
  * A migration that creates the fence table. Add this class to the `migrations` of your DataSource. The table belongs in

@@ -18,10 +18,10 @@ export {
   currentTransaction,
   findCurrentTransaction,
   insideTransaction,
-} from '../../fencing/typeorm/current-transaction.js';
+} from '../../fencing/clients/typeorm/current-transaction.js';
 export { fenceEntity, type FenceRow } from './fence.entity.js';
 export { CreateFences1767225600001 } from './fence.migration.js';
-export { fencedTransaction } from '../../fencing/typeorm/fenced.transaction.js';
-export { fencedUpdate, type FencedUpdateOptions } from '../../fencing/typeorm/fenced.update.js';
-export { plainTransaction } from '../../fencing/typeorm/plain.transaction.js';
-export type { FencedTransactionOptions, Isolation } from '../../fencing/typeorm/transaction.js';
+export { fencedTransaction } from '../../fencing/clients/typeorm/fenced.transaction.js';
+export { fencedUpdate, type FencedUpdateOptions } from '../../fencing/clients/typeorm/fenced.update.js';
+export { plainTransaction } from '../../fencing/clients/typeorm/plain.transaction.js';
+export type { FencedTransactionOptions, Isolation } from '../../fencing/clients/typeorm/transaction.js';

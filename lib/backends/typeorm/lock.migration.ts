@@ -1,7 +1,7 @@
 import type { MigrationInterface, QueryRunner } from 'typeorm';
 import { validateTableName } from '../../sql-common/table-name.js';
 import { lockTableDdl } from '../sql/sql.ddl.js';
-import { getDataSource } from '../../fencing/typeorm/data-source.js';
+import { getDataSource } from '../../fencing/clients/typeorm/data-source.js';
 
 /** A migration that creates the lock table. Add this class to the `migrations` of your DataSource. */
 export class CreateLocks1767225600000 implements MigrationInterface {

@@ -2,7 +2,7 @@ import type { MigrationInterface, QueryRunner } from 'typeorm';
 import { validateTableName } from '../../sql-common/table-name.js';
 import { markTableDdl } from '../sql/sql.ddl.js';
 import { markTableName } from '../sql/marks/mark-table.name.js';
-import { getDataSource } from '../../fencing/typeorm/data-source.js';
+import { getDataSource } from '../../fencing/clients/typeorm/data-source.js';
 
 /**
  * A migration that creates the marks table, `nestjs_locked_marks`. Add this class to the `migrations` of your

@@ -1,6 +1,6 @@
 import type { MigrationInterface, QueryRunner } from 'typeorm';
-import { fenceTableDdl } from '../../fencing/fence.ddl.js';
-import { getDataSource } from '../../fencing/typeorm/data-source.js';
+import { fenceTableDdl } from '../../fencing/check/fence.ddl.js';
+import { getDataSource } from '../../fencing/clients/typeorm/data-source.js';
 import type { SqlEngineName } from '../../sql-common/engine.js';
 import { lockTableDdl, markTableDdl } from '../sql/sql.ddl.js';
 

@@ -50,7 +50,7 @@ export async function createSqlDdl(
   includesFences: boolean,
 ): Promise<string[]> {
   const { lockTableDdl, markTableDdl } = await import('../../backends/sql/sql.ddl.js');
-  const { fenceTableDdl } = await import('../../fencing/fence.ddl.js');
+  const { fenceTableDdl } = await import('../../fencing/check/fence.ddl.js');
   const statements = [lockTableDdl(engine, table, schema), markTableDdl(engine, table, schema)];
   return includesFences ? [...statements, fenceTableDdl(engine, undefined, schema)] : statements;
 }

@@ -1,7 +1,7 @@
 // Versions of clients that cannot handle a connection that the server closes, as it does after an idle timeout.
 
 import { warn } from '../../core/util/warn.js';
-import { hasMethods, type Methods } from './transaction-client.js';
+import { hasMethods, type Methods } from '../transaction/transaction-client.js';
 
 const checked = new WeakSet<object>();
 

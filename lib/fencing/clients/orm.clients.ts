@@ -1,14 +1,14 @@
 import { setImmediate } from 'node:timers/promises';
 import { LockOptionsError, LockUsageError } from '../../core/contract/errors.js';
 import { markCallUntraceable } from '../../core/call/unawaited-join.js';
-import { warnAfterCommit } from '../transaction.errors.js';
+import { warnAfterCommit } from '../transaction/transaction.errors.js';
 import { isPostgresJs3, warnAboutVersion } from './client.versions.js';
 import { watchDrizzle, watchKnex, watchKysely, watchPrisma, watchSequelize } from './orm.watchers.js';
-import { ignoreConnectionErrors } from './pool.clients.js';
-import { sendUntilRun } from './prisma.batches.js';
-import { WATCH } from './statement.monitor.js';
-import { asClient, directlyQueried, hasMethods, type Methods } from './transaction-client.js';
-import type { TransactionClient, TransactionOf, WithMethods } from './transaction-client.js';
+import { ignoreConnectionErrors } from './pools/pool.client.js';
+import { sendUntilRun } from './prisma/prisma.batches.js';
+import { WATCH } from '../transaction/statement.monitor.js';
+import { asClient, directlyQueried, hasMethods, type Methods } from '../transaction/transaction-client.js';
+import type { TransactionClient, TransactionOf, WithMethods } from '../transaction/transaction-client.js';
 
 /**
  * By default, Prisma ends a transaction after 5 s and waits 2 s for a connection. The lease and the server's timeouts

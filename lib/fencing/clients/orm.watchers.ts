@@ -1,13 +1,13 @@
 // Finds the connection behind each client's transaction. This relies on the clients' internals. If one is missing, the
 // monitor does not see the statements, and the server confirms each commit.
 
-import { intercept, type Method } from '../intercept.js';
-import { getSql } from '../transaction-control.js';
-import { createConnectionView } from './connection.view.js';
-import { resendSkippedQueries } from './prisma.batches.js';
-import { watchExtensions } from './prisma.extensions.js';
-import type { StatementMonitor, Watch } from './statement.monitor.js';
-import { hasMethods, type Methods } from './transaction-client.js';
+import { intercept, type Method } from '../transaction/intercept.js';
+import { getSql } from '../transaction/transaction-control.js';
+import { createConnectionView } from './pools/connection.view.js';
+import { resendSkippedQueries } from './prisma/prisma.batches.js';
+import { watchExtensions } from './prisma/prisma.extensions.js';
+import type { StatementMonitor, Watch } from '../transaction/statement.monitor.js';
+import { hasMethods, type Methods } from '../transaction/transaction-client.js';
 
 const PRISMA_RAW_METHODS = new Set<unknown>(['$queryRaw', '$queryRawUnsafe', '$executeRaw', '$executeRawUnsafe']);
 

@@ -6,11 +6,15 @@ import { parseBoolean } from '../../core/contract/option-checks.js';
 import { getTick } from '../../core/recipes/once/current-tick.js';
 import { ignoreErrors } from '../../core/util/ignore-errors.js';
 import { withTimeout } from '../../core/util/watchdog.js';
-import { clientScopes } from '../../fencing/clients/current-transaction.js';
-import { fencedTransaction } from '../../fencing/clients/fenced.transaction.js';
-import { isMikroOrmManager, type RequestManager, runWithManager } from '../../fencing/clients/mikro-orm.request.js';
-import { findFenceTableProblem } from '../../fencing/clients/sql.fencing.js';
-import { type AnyTransactionClient, isTransactionClient } from '../../fencing/clients/transaction-client.js';
+import { clientScopes } from '../../fencing/transaction/current-transaction.js';
+import { fencedTransaction } from '../../fencing/fenced-transaction.js';
+import {
+  isMikroOrmManager,
+  type RequestManager,
+  runWithManager,
+} from '../../fencing/clients/mikro-orm/mikro-orm.request.js';
+import { findFenceTableProblem } from '../../fencing/transaction/retry-loop.js';
+import { type AnyTransactionClient, isTransactionClient } from '../../fencing/transaction/transaction-client.js';
 import type { LeaseOrSet } from '../invocation/lock.rule.js';
 import type { LockModuleOptions } from './lock.options.js';
 import { OpenTransactionDetector } from './open-transaction.detector.js';

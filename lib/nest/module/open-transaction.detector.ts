@@ -1,10 +1,10 @@
 import { Logger } from '@nestjs/common';
 import { isObject } from '../../core/util/is-object.js';
 import { ignoreErrors } from '../../core/util/ignore-errors.js';
-import { separateTransactions } from '../../fencing/clients/cls.host.js';
-import { isInMikroOrmTransaction } from '../../fencing/clients/mikro-orm.client.js';
-import { mongooseTransactions } from '../../fencing/clients/mongoose.client.js';
-import { hasMethods, type Methods } from '../../fencing/clients/transaction-client.js';
+import { separateTransactions } from '../../fencing/clients/nestjs-cls/cls.host.js';
+import { isInMikroOrmTransaction } from '../../fencing/clients/mikro-orm/mikro-orm.client.js';
+import { mongooseTransactions } from '../../fencing/clients/mongodb/mongoose.client.js';
+import { hasMethods, type Methods } from '../../fencing/transaction/transaction-client.js';
 
 interface Manager {
   readonly queryRunner?: { readonly isTransactionActive?: boolean };

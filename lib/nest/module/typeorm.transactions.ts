@@ -22,9 +22,9 @@ export async function findTypeOrmDataSource(
 ): Promise<TransactionSource> {
   const { loadTypeOrm, getDataSourceToken } = await import('../../backends/typeorm/load-typeorm.js');
   const { DataSource } = await loadTypeOrm('transaction', 'typeorm');
-  const { fencedTransaction } = await import('../../fencing/typeorm/fenced.transaction.js');
-  const { findCurrentTransaction } = await import('../../fencing/typeorm/current-transaction.js');
-  const { findFenceTableProblem } = await import('../../fencing/typeorm/fence-table.check.js');
+  const { fencedTransaction } = await import('../../fencing/clients/typeorm/fenced.transaction.js');
+  const { findCurrentTransaction } = await import('../../fencing/clients/typeorm/current-transaction.js');
+  const { findFenceTableProblem } = await import('../../fencing/clients/typeorm/fence-table.check.js');
   const dataSource = moduleRef.get<never>(getDataSourceToken(DataSource, name), { strict: false });
   detector.addProbe(() => findCurrentTransaction() !== undefined);
   return {

@@ -1,5 +1,5 @@
 import { LockUsageError } from '../../core/contract/errors.js';
-import { encloses, fakeScopes } from '../../fencing/transaction-scopes.js';
+import { encloses, fakeScopes } from '../../fencing/transaction/transaction-scopes.js';
 import type { LeaseOrSet } from '../../nest/invocation/lock.rule.js';
 import type { TransactionRunner } from '../../nest/module/lock.transactions.js';
 

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { type Lease, StaleTokenError } from '../../../lib/core/index.js';
 import { currentTransaction, fencedTransaction, guard } from '../../../lib/fencing/index.js';
-import { getFirstRow } from '../../../lib/fencing/clients/client.results.js';
+import { getFirstRow } from '../../../lib/fencing/check/result-rows.js';
 import { withSql } from '../../support/clients/with-sql.js';
 import { IS_FULL_RUN } from '../../support/rounds.js';
 import { until } from '../../integration/nest/support.js';

@@ -1,5 +1,5 @@
 import type { DataSource, QueryRunner } from 'typeorm';
-import { beginTransaction, runAndCommit } from '../../../lib/fencing/typeorm/transaction.js';
+import { beginTransaction, runAndCommit } from '../../../lib/fencing/clients/typeorm/transaction.js';
 
 /** Creates a DataSource whose query runner only records its calls. `failing` overrides individual methods. */
 function createStub(failing: Partial<QueryRunner> = {}): { source: DataSource; calls: string[] } {

@@ -1,5 +1,5 @@
 import { type Lease, lockChannels, Locker, LockOptionsError } from '../../../lib/core/index.js';
-import { toFencingTokens } from '../../../lib/fencing/to-fencing-tokens.js';
+import { toFencingTokens } from '../../../lib/fencing/check/to-fencing-tokens.js';
 import { subscribeTo } from '../../support/subscribe-to.js';
 import { failure, LEASE, NO_LEAKS, Fixture, watch } from './support/fixture.js';
 

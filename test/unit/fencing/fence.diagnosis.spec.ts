@@ -1,4 +1,4 @@
-import { toFenceError } from '../../../lib/fencing/fence.diagnosis.js';
+import { toFenceError } from '../../../lib/fencing/check/fence.diagnosis.js';
 
 describe('the error for a missing fence table', () => {
   it.each([

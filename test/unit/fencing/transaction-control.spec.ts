@@ -1,7 +1,11 @@
 import fc from 'fast-check';
 import { escape } from 'mysql2';
 import { escapeLiteral } from 'pg';
-import { commitsImplicitly, controlsTransaction, needsSession } from '../../../lib/fencing/transaction-control.js';
+import {
+  commitsImplicitly,
+  controlsTransaction,
+  needsSession,
+} from '../../../lib/fencing/transaction/transaction-control.js';
 import { propertyRuns } from '../../support/rounds.js';
 
 describe('controlsTransaction()', () => {

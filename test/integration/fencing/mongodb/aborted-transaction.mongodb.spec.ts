@@ -1,6 +1,6 @@
 import type { ClientSession, Collection, Db } from 'mongodb';
 import * as fencing from '../../../../lib/fencing/index.js';
-import { fencedTransaction } from '../../../../lib/fencing/mongodb/fenced.transaction.js';
+import { fencedTransaction } from '../../../../lib/fencing/clients/mongodb/fenced.transaction.js';
 import { captureWarnings } from '../../../support/capture-warnings.js';
 import { MongodbReplicaSet } from '../../../support/servers/mongodb-replica-set.js';
 import { Gate } from '../../nest/gate.js';

@@ -1,0 +1,23 @@
+import { LockUsageError } from '../../core/contract/errors.js';
+import type { Statement } from './statement.js';
+
+/**
+ * Runs one SQL statement on the connection of the open transaction and returns the number of affected rows. `null`,
+ * which some drivers return, counts as 0. `params` are in placeholder order.
+ */
+export type FenceExecutor = (sql: string, params: string[]) => Promise<number | null>;
+
+/**
+ * Wraps the user's executor and validates its results, because the fencing check relies on the row count.
+ *
+ * @throws LockUsageError from the returned function if the executor returns an invalid row count
+ */
+export function createStatementRunner(execute: FenceExecutor): (statement: Statement) => Promise<number> {
+  return async ({ sql, params }) => {
+    const affected: unknown = (await execute(sql, params.map(String))) ?? 0;
+    if (typeof affected === 'number' && affected >= 0) return affected;
+    throw new LockUsageError(
+      'The `execute` function passed to guard() or resetFence() must return the number of affected rows, such as `rowCount` or `affectedRows`.',
+    );
+  };
+}

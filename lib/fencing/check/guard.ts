@@ -1,0 +1,58 @@
+import { validateFenceOptions, type FenceOptions } from './fence.options.js';
+import { createFenceStatements } from './fence.statements.js';
+import { parseEngineName } from '../../sql-common/engine.js';
+import { type Fence, toFencingTokens } from './to-fencing-tokens.js';
+import { type FenceExecutor, createStatementRunner } from './executor.js';
+import { raiseFences } from './raise-fences.js';
+import { createPostgresProbe, isOutsideMysqlTransaction } from './transaction.probe.js';
+import { warnAtCallSite } from './warn-at-call-site.js';
+
+/** Options of {@link guard}. */
+export interface GuardOptions extends FenceOptions {
+  /**
+   * The value of `currentTick()` in a job with `once: 'tick'`. Only one transaction per tick can commit, so the job
+   * takes effect exactly once, even if its process dies right after COMMIT.
+   */
+  readonly tick?: Date | undefined;
+}
+
+/**
+ * Runs the fencing check inside your database transaction: throws if a newer lock holder has already written. This
+ * function is unrelated to NestJS guards.
+ *
+ * Call it **first** in the transaction. The check locks the key's row in the fence table until the transaction ends. A
+ * newer holder therefore waits for this transaction, and an older holder cannot write after a newer one. The check
+ * normally takes one statement per key, and inserts missing rows automatically. Create the table with
+ * `fenceTableDdl()`.
+ *
+ * Outside a transaction, the check does not protect your writes. Unless `NODE_ENV` is `production`, this function
+ * detects that with one or two extra statements, and warns with `NESTJS_LOCKED_FENCING`. On MySQL with prepared
+ * statements, those statements fail harmlessly in a transaction, and your client may log them. It cannot detect the
+ * mistake on SQLite, or that your writes use a different connection than `execute`.
+ *
+ * Database errors are rethrown unchanged. A serialization failure, deadlock or lock timeout (40001, 40P01, 55P03, 1213,
+ * 1205, SQLITE_BUSY) does **not** mean that the token is stale. Roll back and retry the transaction while the lease is
+ * held.
+ *
+ * @param fence A lease, a lease set, or tokens from `parseFencingToken()`. Multiple keys are checked in a fixed order
+ * to avoid deadlocks.
+ * @throws StaleTokenError if a newer holder has written, or the tick is already committed. Roll back the transaction.
+ * @throws LockUsageError if `fence` is invalid, or the key is fenced by tokens from a different kind of backend
+ * @throws LockLostError if a lease has been lost. No SQL is executed in that case.
+ * @throws LockOptionsError if an option is unknown or invalid
+ */
+export async function guard(fence: Fence, execute: FenceExecutor, { tick, ...options }: GuardOptions): Promise<void> {
+  const statements = createFenceStatements(validateFenceOptions(options));
+  const run = createStatementRunner(execute);
+  const fences = toFencingTokens(fence, tick);
+  const [first] = fences;
+  const probed = process.env['NODE_ENV'] === 'production' ? undefined : parseEngineName(options.engine);
+  let isOutside = (probed === 'mysql' || probed === 'mariadb') && (await isOutsideMysqlTransaction(execute));
+  await raiseFences(fences, statements, run);
+  if (first && probed === 'postgres') isOutside = (await run(createPostgresProbe(statements.raise(first)))) === 0;
+  if (isOutside) {
+    warnAtCallSite(
+      "guard() ran outside a transaction, so a stale lock holder can still write. Run `execute` on the transaction's client, not on the pool or the root client.",
+    );
+  }
+}

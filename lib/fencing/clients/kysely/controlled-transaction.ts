@@ -1,0 +1,89 @@
+// Repairs the transactions of Kysely 0.29.6, which MikroORM 7.2 pins. Later versions of Kysely behave like this themselves.
+
+import { intercept, type Method } from '../../transaction/intercept.js';
+import { createLateQueryError } from '../../transaction/transaction.errors.js';
+import { hasMethods, type Methods } from '../../transaction/transaction-client.js';
+
+type ControlledTransaction = Methods<'rollback', Methods<'execute'>> &
+  Methods<'getExecutor', Methods<'provideConnection'>> & {
+    readonly isCommitted: boolean;
+    readonly isRolledBack: boolean;
+  };
+
+/** The methods that return a copy of their object, which uses the same connection. */
+const EXECUTOR_COPIERS = ['withPlugin', 'withPlugins', 'withPluginAtFront', 'withoutPlugins'];
+const TRANSACTION_COPIERS = [
+  ...['withPlugin', 'withoutPlugins', 'withSchema'],
+  ...['withTables', '$extendTables', '$omitTables', '$pickTables'],
+];
+
+/**
+ * Kysely keeps the connection of a transaction whose ROLLBACK has failed. This rolls back once more
+ * and hides that failure, so that Kysely returns the connection, and the pool replaces it.
+ */
+export async function releaseAfterFailedRollback(context: unknown): Promise<void> {
+  if (!hasMethods(context, 'getExecutor', 'rollback')) return;
+  const tx = context as ControlledTransaction;
+  if (tx.isCommitted || tx.isRolledBack) return;
+  const connection = await tx.getExecutor().provideConnection((provided: unknown) => Promise.resolve(provided));
+  const undo = intercept(connection as object, 'executeQuery', async (args, send) => {
+    undo();
+    const [result] = await Promise.allSettled([send(...args)]);
+    return result.status === 'fulfilled' ? result.value : { rows: [] };
+  });
+  await tx.rollback().execute().finally(undo);
+}
+
+/**
+ * Makes COMMIT and ROLLBACK wait for running queries, and refuses later ones, also in savepoints. Kysely would send them
+ * outside the transaction, or in that of the connection's next user. The changes stay, because these objects are not reused.
+ */
+export function refuseLateQueries(root: object): void {
+  const running = new Set<Promise<unknown>>();
+  let isEnding = false;
+  const run = async (send: () => unknown): Promise<unknown> => {
+    if (isEnding) throw createLateQueryError();
+    const sent = Promise.resolve(send());
+    running.add(sent);
+    return await sent.finally(() => running.delete(sent));
+  };
+  // Every query builder of a transaction sends its query through that transaction's executor, or through a copy.
+  const watchExecutor = (executor: object): object => {
+    wrap(executor, 'executeQuery', run);
+    for (const name of EXECUTOR_COPIERS) wrap(executor, name, (copy) => watchExecutor(copy() as object));
+    return executor;
+  };
+  const watch = (tx: object): object => {
+    watchExecutor((tx as ControlledTransaction).getExecutor());
+    for (const name of TRANSACTION_COPIERS) wrap(tx, name, (copy) => watch(copy() as object));
+    // MikroORM continues with the object that a new savepoint returns. Like Knex's, it gets a link to its parent.
+    const link = (savepoint: unknown) =>
+      Object.defineProperty(watch(savepoint as object), 'parentTransaction', { value: tx });
+    wrapCommand(tx, 'savepoint', (send) => run(send).then(link));
+    for (const name of ['releaseSavepoint', 'rollbackToSavepoint']) wrapCommand(tx, name, run);
+    return tx;
+  };
+  watch(root);
+  for (const name of ['commit', 'rollback']) {
+    wrapCommand(root, name, async (send) => {
+      isEnding = true;
+      await Promise.allSettled(running);
+      return await send();
+    });
+  }
+}
+
+type Around = (proceed: () => unknown) => unknown;
+
+function wrap(target: object, name: string, around: Around): void {
+  const method = Reflect.get(target, name) as Method;
+  Reflect.set(target, name, (...args: unknown[]) => around(() => Reflect.apply(method, target, args)));
+}
+
+/** Wraps a method that returns a command, which runs when its `execute()` is called. */
+function wrapCommand(target: object, name: string, around: Around): void {
+  wrap(target, name, (create) => {
+    const command = create() as Methods<'execute'>;
+    return { execute: () => around(() => command.execute()) };
+  });
+}

@@ -1,0 +1,123 @@
+import { warnAfterCommit } from '../../transaction/transaction.errors.js';
+import { createView, intercept } from '../../transaction/intercept.js';
+import { refuseLateQueries, releaseAfterFailedRollback } from '../kysely/controlled-transaction.js';
+import { type Cleanup, findRequest, type RequestManager } from './mikro-orm.request.js';
+import { watchKnex, watchKysely } from '../orm.watchers.js';
+import { type StatementMonitor, WATCH, type Watch } from '../../transaction/statement.monitor.js';
+import { asClient, FINISH, type Finish, hasMethods, type Methods } from '../../transaction/transaction-client.js';
+import type { TransactionClient, TransactionOf, WithMethods } from '../../transaction/transaction-client.js';
+
+/** A transaction or savepoint. It comes from Knex in MikroORM 6, and from Kysely in 7. */
+interface Context {
+  isCompleted?(): boolean;
+  readonly isCommitted?: boolean;
+  readonly isRolledBack?: boolean;
+  readonly parentTransaction?: Context;
+}
+
+type Manager = Methods<'getTransactionContext', Context | undefined> & Methods<'getEventManager', object>;
+
+/** For the manager of each transaction: how to connect it to its request, and what to do when it has ended. */
+const connectors = new WeakMap<object, (tx: RequestManager) => Cleanup[]>();
+const cleanups = new WeakMap<object, Cleanup[]>();
+
+/**
+ * Connects fenced transactions to the `EntityManager` of MikroORM. Each starts with the filters of the request's manager
+ * and an empty identity map. After COMMIT, its entities are merged into the request's manager.
+ */
+export function mikroOrmTransactions<Client extends WithMethods<'transactional'>>(
+  em: Client,
+): TransactionClient<TransactionOf<Client>> {
+  const expected = 'the EntityManager of an SQL driver of MikroORM';
+  const client = asClient(em, expected, 'fork', 'execute');
+  return {
+    client,
+    transaction: (work) => runTransaction(em as object as RequestManager, work as (tx: object) => Promise<unknown>),
+    query: (tx, sql) => (tx as Methods<'execute'>).execute(sql),
+    flush: (tx) => (tx as Methods<'flush'>).flush(),
+    isInTransaction: (except) => isInMikroOrmTransaction(em) && getRoot(em) !== getRoot(except),
+    ...{ [WATCH]: watchMikroOrm, [FINISH]: finish },
+  };
+}
+
+async function runTransaction(em: RequestManager, work: (tx: object) => Promise<unknown>): Promise<unknown> {
+  const [request, connect] = findRequest(em);
+  let context: unknown;
+  try {
+    // Without the fork, an entity that was loaded before the lock would be returned with its old values.
+    return await request.fork().transactional((tx: RequestManager) => {
+      context = tx.getTransactionContext();
+      connectors.set(tx, connect);
+      return work(tx);
+    });
+  } catch (error) {
+    // The caller needs the error that has caused the rollback.
+    await Promise.allSettled([releaseAfterFailedRollback(context)]);
+    throw error;
+  }
+}
+
+const finish: Finish = (tx, hasCommitted) => {
+  for (const cleanUp of cleanups.get(tx)?.splice(0) ?? []) cleanUp(hasCommitted);
+  connectors.delete(tx);
+};
+
+export function isInMikroOrmTransaction(em: unknown): boolean {
+  const context = (em as Manager).getTransactionContext();
+  // Tasks that a transaction did not await keep its context.
+  const root = getRoot(em);
+  return context ? ![context.isCompleted?.(), root?.isCommitted, root?.isRolledBack].includes(true) : false;
+}
+
+/** Returns the manager's transaction, also if the manager is in a savepoint. */
+function getRoot(em: unknown): Context | undefined {
+  let context = (em as Partial<Manager> | undefined)?.getTransactionContext?.();
+  while (context?.parentTransaction) context = context.parentTransaction;
+  return context;
+}
+
+const watchMikroOrm: Watch = async (tx, monitor) => {
+  const root = getRoot(tx);
+  if (!root) return tx;
+  const isKysely = hasMethods(root, 'getExecutor');
+  if (isKysely) refuseLateQueries(root);
+  monitor.refuseManualEnd(root);
+  await (isKysely ? watchKysely : watchKnex)(root, monitor);
+  const undos: Cleanup[] = [];
+  cleanups.set(tx, undos);
+  refuseManualControl(tx as Manager, root, monitor);
+  // A hook that throws would fail a call that has committed. The transaction has its own copy of the event manager.
+  const undo = intercept((tx as Manager).getEventManager(), 'dispatchEvent', (args, dispatch) =>
+    args[0] === 'afterTransactionCommit'
+      ? (async () => await dispatch(...args))().catch(warnAfterCommit)
+      : dispatch(...args),
+  );
+  // An application that has replaced the client's `transaction` method has no connector.
+  undos.push(undo, ...(connectors.get(tx)?.(tx as RequestManager) ?? []));
+  return tx;
+};
+
+/**
+ * `begin()` would move the manager to a second transaction, and `commit()` and `rollback()` would leave it without one.
+ * The injected manager runs them on the connection object of the current one, which is `em` or a fork for a savepoint.
+ * These managers belong to the transaction, and keep refusing after it has ended.
+ */
+function refuseManualControl(em: Manager, root: Context, monitor: StatementMonitor): object {
+  const refuse = () => Promise.reject(monitor.refuse());
+  // A fork without a transaction may begin and end a savepoint manually.
+  let hasBegun = false;
+  intercept(em, 'begin', (args, begin) => {
+    hasBegun ||= em.getTransactionContext() === undefined;
+    return begin(...args);
+  });
+  // Once the transaction has ended, `begin()` may start a new one. The other two would let later writes commit unfenced.
+  const isRefused = (name: unknown): boolean =>
+    name === 'begin' ? isInMikroOrmTransaction(em) : name === 'commit' || name === 'rollback';
+  intercept(em, 'getConnection', (args, getConnection) =>
+    !hasBegun && getRoot(em) === root
+      ? createView(getConnection(...args) as object, (name) => (isRefused(name) ? refuse : undefined))
+      : getConnection(...args),
+  );
+  intercept(em, 'fork', (args, fork) => refuseManualControl(fork(...args) as Manager, root, monitor));
+  return em;
+}

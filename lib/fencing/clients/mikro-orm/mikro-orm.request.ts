@@ -1,0 +1,98 @@
+// Connects a fenced transaction to the EntityManager of its request, which has the filters and the request's entities.
+
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { warnOnce } from '../../../core/util/warn.js';
+import { intercept } from '../../transaction/intercept.js';
+import { isInherited } from '../../transaction/transaction-scopes.js';
+import { warnAfterCommit } from '../../transaction/transaction.errors.js';
+import { clientAliases, clientScopes } from '../../transaction/current-transaction.js';
+import { type Entity, type EntityOwner, getIdentity, mergeEntities } from './mikro-orm.merge.js';
+import { hasMethods, type Methods } from '../../transaction/transaction-client.js';
+
+export interface RequestManager extends EntityOwner {
+  /** Shared by all managers of one ORM. */
+  readonly config: unknown;
+  readonly global?: boolean;
+  fork(): Methods<'transactional'>;
+  getContext(validate: false): RequestManager;
+  getTransactionContext(): unknown;
+  getEventManager(): Methods<'registerSubscriber', void>;
+}
+
+interface FlushEvent {
+  readonly uow: { getChangeSets(): { readonly type: string; readonly entity: Entity }[] };
+}
+
+/** Unlike the manager of a `RequestContext`, one with `Scope.REQUEST` cannot be found through the global manager. */
+const injectedManager = new AsyncLocalStorage<RequestManager>();
+
+export function isMikroOrmManager(value: unknown): value is RequestManager {
+  return hasMethods(value, 'transactional', 'getContext', 'getUnitOfWork');
+}
+
+/** Makes the fenced transactions of the registered manager `em` start from `injected` while `work` runs. */
+export function runWithManager<T>(em: object, injected: RequestManager, work: () => T): T {
+  clientAliases.set(injected, em);
+  return injectedManager.run(injected, work);
+}
+
+/** Called with the outcome of a transaction. */
+export type Cleanup = (hasCommitted: boolean) => void;
+
+/**
+ * Must be called before the transaction.
+ *
+ * @param em The registered manager.
+ * @returns the manager to fork, and a function that connects the transaction's manager to the request
+ */
+export function findRequest(em: RequestManager): [RequestManager, connect: (tx: RequestManager) => Cleanup[]] {
+  const stored = injectedManager.getStore();
+  const injected = stored && clientAliases.get(stored) === em ? stored : em;
+  const request = injected.getContext(false);
+  // An event handler can inherit the manager of its publisher's transaction.
+  if (request.getTransactionContext()) return [request, () => []];
+  return [
+    request,
+    (tx) => [
+      ...(injected === em || injected.getContext(false) === tx ? [] : [warnOnUse(injected, tx)]),
+      mergeAfterCommit(tx, request, em),
+    ],
+  ];
+}
+
+function mergeAfterCommit(tx: RequestManager, request: RequestManager, em: RequestManager): Cleanup {
+  // The registered manager may live as long as the process, so it must not collect entities.
+  const addsEntities = request !== em;
+  const deleted = new Set<string>();
+  const afterFlush = ({ uow }: FlushEvent): void => {
+    for (const { type, entity } of uow.getChangeSets()) if (type.startsWith('delete')) deleted.add(getIdentity(entity));
+  };
+  // The transaction has its own copy of the event manager.
+  tx.getEventManager().registerSubscriber({ afterFlush });
+  const getCurrent = followTransactions(request, em);
+  return (hasCommitted) => {
+    try {
+      if (hasCommitted) mergeEntities(tx, request, { deleted, addsEntities, getCurrent });
+    } catch (error) {
+      warnAfterCommit(error);
+    }
+  };
+}
+
+/** The registered manager also finds a transaction that `request` ignores because of `useContext: false`. */
+function followTransactions(request: RequestManager, em: RequestManager): () => RequestManager {
+  return () => (em.getTransactionContext() ? em.getContext(false) : request);
+}
+
+function warnOnUse(injected: RequestManager, tx: object): () => void {
+  return intercept(injected, 'getContext', (args, getContext) => {
+    if (clientScopes.findOpen((scope) => scope.tx === tx && !isInherited(scope))) {
+      warnOnce(
+        'FENCING',
+        'An EntityManager with `useContext: false` was used in a fenced transaction. This is unsafe: its writes are neither ' +
+          'fenced nor rolled back. Run the queries on currentTransaction(em), or set `useContext: true`.',
+      );
+    }
+    return getContext(...args);
+  });
+}

@@ -1,0 +1,144 @@
+import type { ClientSession, Db, TransactionOptions } from 'mongodb';
+import { isLockError, LockBackendError } from '../../../core/contract/errors.js';
+import { assertKnownOptions } from '../../../core/contract/option-checks.js';
+import type { Lease } from '../../../core/lease/lease.js';
+import type { LeaseSet } from '../../../core/lease/lease-set.js';
+import type { Claim } from '../../../core/recipes/claims/claim.js';
+import { exponentialDelay, jittered, sleep } from '../../../core/util/retry.js';
+import type { FencingToken } from '../../check/fencing-token.js';
+import { toFencingTokens } from '../../check/to-fencing-tokens.js';
+import { toTransactionLease } from '../../transaction/to-transaction-lease.js';
+import { getTimeoutMs } from '../../transaction/transaction-leases.js';
+import { createAbortCheck } from './aborted-transaction.js';
+import { getDb, isMongooseConnection, type MongodbDatabase, type MongooseConnection } from './database.js';
+import { createFenceCollection, type FenceCheckOptions, getFenceCollection, raiseFences } from './fence.collection.js';
+import { startRun } from './late-operations.js';
+import { explainMissingTransactions, isTransientTransactionError } from './transaction.errors.js';
+import { createTransactionScope } from './transaction.scope.js';
+
+/** A commit that only the primary has acknowledged could be rolled back by a failover. */
+const TRANSACTION_OPTIONS: TransactionOptions = { readPreference: 'primary', writeConcern: { w: 'majority' } };
+const MAX_RETRY_DELAY_MS = 100;
+
+/** The session type of the driver copy that `Database` belongs to. */
+export type SessionOf<Database> = Database extends { startSession(): Promise<infer Session> } ? Session : ClientSession;
+
+type Work<T> = (session: ClientSession) => Promise<T>;
+
+/**
+ * Runs `work` in a MongoDB transaction that is protected by the lease's fencing token, so that a stale lock holder cannot
+ * commit. The lock may come from any backend. The server must be a replica set or a sharded cluster.
+ *
+ * **Pass `session` to every operation in `work`.** Other operations are neither fenced nor rolled back. Mongoose does
+ * this for you if `transactionAsyncLocalStorage` is set.
+ *
+ * The fencing check runs first. While an earlier holder's transaction is still open, the check is retried for up to one
+ * lease length, and `work` does not run. As with the driver's `withTransaction()`, `work` runs again if one of its own
+ * operations or the commit fails with a transient error.
+ *
+ * Do not call this function from `work`. An inner call on the same key is refused. On another key, it warns with
+ * `NESTJS_LOCKED_FENCING`, because the inner transaction commits even if the outer one rolls back.
+ *
+ * With a claim in place of the lease, the lease length is 10 s, and an expired claim still commits until a newer owner
+ * has raised the fence.
+ *
+ * @param database The database of the fence collection: `client.db()` or a Mongoose connection.
+ * @returns the result of `work`, after a majority of the members has acknowledged the commit, or after `work` has called
+ * `session.abortTransaction()`
+ * @throws StaleTokenError if a newer holder has written, or the tick is already committed. Nothing is written.
+ * @throws LockLostError if the lease is lost before the commit. Nothing is written.
+ * @throws LockUsageError if the lease is shared or released, the server is standalone, the call is nested in a fenced
+ * transaction on the same key, `work` keeps catching an error that aborts the transaction, or the key is fenced by tokens
+ * from a different kind of backend
+ * @throws LockBackendError if the fencing check cannot run, or another transaction blocks it for a lease length
+ * @throws any other error from `work` or the commit, unchanged
+ */
+export function fencedTransaction<Database extends MongodbDatabase | MongooseConnection, T>(
+  database: Database,
+  lease: Lease | LeaseSet | Claim,
+  work: (session: SessionOf<Database>) => Promise<T>,
+): Promise<T>;
+export function fencedTransaction<Database extends MongodbDatabase | MongooseConnection, T>(
+  database: Database,
+  lease: Lease | LeaseSet | Claim,
+  options: FenceCheckOptions,
+  work: (session: SessionOf<Database>) => Promise<T>,
+): Promise<T>;
+export async function fencedTransaction<T>(
+  database: MongodbDatabase | MongooseConnection,
+  held: Lease | LeaseSet | Claim,
+  ...rest: readonly [Work<T>] | readonly [FenceCheckOptions, Work<T>]
+): Promise<T> {
+  const [options, work] = rest.length === 1 ? [{}, rest[0]] : rest;
+  assertKnownOptions(options, ['collection', 'tick']);
+  const lease = toTransactionLease(held);
+  const fences = toFencingTokens(lease, options.tick);
+  const db = await getDb(database);
+  const collection = getFenceCollection(db, options);
+  const runInScope = createTransactionScope(db, collection.namespace, fences);
+  const conflicts = new ConflictWait(getTimeoutMs(lease), fences[0]);
+  const runWork = createAbortCheck();
+
+  return await runTransaction(database, db, async (session) => {
+    const runCallback = startRun(session);
+    lease.assertHeld();
+    try {
+      await createFenceCollection(db, collection);
+      await raiseFences(collection, fences, session);
+    } catch (error) {
+      throw await conflicts.handle(error);
+    }
+    conflicts.reset();
+    const result = await runInScope(() => runWork(session, () => runCallback(() => work(session))));
+    lease.assertHeld();
+    return result;
+  });
+}
+
+/** Mongoose's own method also resets documents after an abort, and supports `transactionAsyncLocalStorage`. */
+function runTransaction<T>(database: MongodbDatabase | MongooseConnection, db: Db, work: Work<T>): Promise<T> {
+  // A transaction inherits the client's read concern, but does not support these two levels.
+  const isUnsupported = ['linearizable', 'available'].includes(db.client.readConcern?.level ?? '');
+  const options: TransactionOptions = { ...TRANSACTION_OPTIONS, ...(isUnsupported && { readConcern: 'snapshot' }) };
+  if (!isMongooseConnection(database))
+    return db.client.withSession((session) => session.withTransaction(work, options));
+  const connection = database as unknown as { transaction(work: Work<T>, options: TransactionOptions): Promise<T> };
+  return connection.transaction(work, options);
+}
+
+/** Limits how long the driver retries a fencing check that fails. Its own limit is two minutes. */
+class ConflictWait {
+  #deadline: number | undefined;
+  #retries = 0;
+
+  constructor(
+    private readonly waitMs: number,
+    private readonly fence: FencingToken | undefined,
+  ) {}
+
+  reset(): void {
+    this.#deadline = undefined;
+    this.#retries = 0;
+  }
+
+  /** Returns the error to throw. The driver starts the transaction again only if it gets its own error back. */
+  async handle(error: unknown): Promise<unknown> {
+    if (isLockError(error)) return error;
+    const context = { key: this.fence?.storeKey, backend: this.fence?.backend, cause: error };
+    if (!isTransientTransactionError(error)) {
+      const message =
+        'The fencing check could not run. Check that MongoDB is reachable, and that the user may find, insert and update documents in the fence collection.';
+      return explainMissingTransactions(error) ?? new LockBackendError(message, { ...context, outcome: 'not-applied' });
+    }
+    this.#deadline ??= performance.now() + this.waitMs;
+    if (performance.now() < this.#deadline) {
+      await sleep(jittered(exponentialDelay(this.#retries++, 1, MAX_RETRY_DELAY_MS)), { keepAlive: true });
+      return error;
+    }
+    return new LockBackendError(
+      `The fencing check kept failing for ${String(Math.round(this.waitMs))} ms (the lease length). Either MongoDB has no primary, or another fenced transaction on this key is still open. ` +
+        'MongoDB aborts the transaction of a paused process after `transactionLifetimeLimitSeconds`. Try again later, and do not nest fenced transactions on one key.',
+      { ...context, outcome: 'not-applied', transient: true },
+    );
+  }
+}

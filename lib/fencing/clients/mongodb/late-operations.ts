@@ -1,0 +1,93 @@
+// The driver accepts a session's operations until the session ends. One that the callback did not await could therefore
+// run after an abort, outside any transaction, or in the transaction of the callback's next run.
+
+import { AsyncLocalStorage } from 'node:async_hooks';
+import type { ClientSession } from 'mongodb';
+import { intercept } from '../../transaction/intercept.js';
+import { createLateQueryError } from '../../transaction/transaction.errors.js';
+import { warnAtCallSite } from '../../check/warn-at-call-site.js';
+
+/** One run of a transaction's callback. */
+interface Run {
+  readonly session: ClientSession;
+  hasEnded: boolean;
+  hasCommitted: boolean;
+}
+
+const runs = new AsyncLocalStorage<readonly Run[]>();
+const latestRuns = new WeakMap<ClientSession, Run>();
+
+/**
+ * Call this first in each of the session's transactions.
+ *
+ * @returns a function that runs the callback. For the tasks that it leaves running, the session ends with this transaction.
+ */
+export function startRun(session: ClientSession): <T>(work: () => Promise<T>) => Promise<T> {
+  if (!latestRuns.has(session)) refuseLateUse(session);
+  const run: Run = { session, hasEnded: false, hasCommitted: false };
+  latestRuns.set(session, run);
+  return async (work) => {
+    const enclosing = (runs.getStore() ?? []).filter(({ hasEnded }) => !hasEnded);
+    try {
+      return await runs.run([...enclosing, run], work);
+    } finally {
+      run.hasEnded = true;
+    }
+  };
+}
+
+/** Whether the calling code was started by a run of the session's callback that has ended. */
+export function isLateTask(session: ClientSession): boolean {
+  return findRun(session)?.hasEnded === true;
+}
+
+function findRun(session: ClientSession): Run | undefined {
+  return runs.getStore()?.find((run) => run.session === session);
+}
+
+function refuseLateUse(session: ClientSession): void {
+  const refuse = (): never => {
+    throw createLateQueryError();
+  };
+  const reject = (): Promise<never> => Promise.reject(createLateQueryError());
+  const lateMethods = {
+    startTransaction: refuse,
+    commitTransaction: reject,
+    abortTransaction: reject,
+    endSession: () => Promise.resolve(),
+    // The driver calls this before a write. A repeated commit would then miss its transaction, and the callback would run again.
+    incrementTransactionNumber: () => undefined,
+  };
+  for (const [name, whenLate] of Object.entries(lateMethods)) {
+    intercept(session, name, (args, proceed) => {
+      if (isLateTask(session)) return whenLate();
+      return name === 'commitTransaction' ? commit(session, () => proceed(...args)) : proceed(...args);
+    });
+  }
+  // Once a session has ended, Mongoose saves its documents without it. That must not follow a rollback.
+  let { hasEnded } = session;
+  Object.defineProperty(session, 'hasEnded', {
+    get: () => hasEnded && !(isLateTask(session) && !findRun(session)?.hasCommitted),
+    set: (value: boolean) => (hasEnded = value),
+  });
+  // Without a server session, the driver fails an operation instead of sending it.
+  Object.defineProperty(session, 'serverSession', {
+    get(): unknown {
+      const run = findRun(session);
+      const isOutside = run?.hasEnded === true && (run !== latestRuns.get(session) || !session.inTransaction());
+      return isOutside ? null : Reflect.get(Object.getPrototypeOf(session) as object, 'serverSession', session);
+    },
+  });
+}
+
+async function commit(session: ClientSession, send: () => unknown): Promise<unknown> {
+  if (findRun(session)) {
+    warnAtCallSite(
+      'commitTransaction() has committed a fenced transaction early, so its writes are neither atomic nor fenced. Remove the call.',
+    );
+  }
+  const result = await send();
+  const run = latestRuns.get(session);
+  if (run) run.hasCommitted = true;
+  return result;
+}

@@ -1,0 +1,57 @@
+import type { Lease } from '../../../core/lease/lease.js';
+import type { LeaseSet } from '../../../core/lease/lease-set.js';
+import { assertNotAborted } from './aborted-transaction.js';
+import type { MongooseConnection } from './database.js';
+import { fencedTransaction } from './fenced.transaction.js';
+import { isInherited, TransactionScopes } from '../../transaction/transaction-scopes.js';
+import {
+  asClient,
+  type FencedTransactionOptions,
+  type MongooseTransactionClient,
+  type TransactionOf,
+  type WithMethods,
+} from '../../transaction/transaction-client.js';
+
+type Work = (session: unknown) => Promise<unknown>;
+
+const scopes = new TransactionScopes<object, unknown>();
+const wrapped = new WeakSet<object>();
+
+/**
+ * Connects fenced transactions to a Mongoose connection. It wraps `connection.transaction()`, to detect locks that are
+ * acquired inside it.
+ */
+export function mongooseTransactions<Client extends WithMethods<'transaction' | 'asPromise'>>(
+  connection: Client,
+): MongooseTransactionClient<TransactionOf<Client>> {
+  const target = asClient(connection, 'a Mongoose connection', 'transaction', 'asPromise');
+  if (!wrapped.has(connection)) {
+    wrapped.add(connection);
+    const transaction = target.transaction.bind(target);
+    target.transaction = (work, options) =>
+      transaction((session: unknown) => scopes.run(connection, session, () => (work as Work)(session)), options);
+  }
+  return {
+    client: connection,
+    transaction: (work, options) => target.transaction(work, options),
+    isInTransaction: (except) =>
+      scopes.findOpen((scope) => scope.client === connection && scope.tx !== except && !isInherited(scope)) !==
+      undefined,
+  };
+}
+
+export async function runOnMongoose<Tx, T>(
+  client: MongooseTransactionClient<Tx>,
+  lease: Lease | LeaseSet,
+  { table, tick }: FencedTransactionOptions,
+  work: (session: Tx) => Promise<T>,
+): Promise<T> {
+  // The same connection, except that the registered client starts its transactions, which may involve nestjs-cls.
+  const transaction = { value: client.transaction.bind(client) };
+  const connection = Object.create(client.client, { transaction }) as MongooseConnection;
+  return await fencedTransaction(connection, lease, { collection: table, tick }, async (session) => {
+    const result = await work(session as Tx);
+    assertNotAborted(session);
+    return result;
+  });
+}

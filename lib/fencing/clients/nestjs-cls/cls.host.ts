@@ -1,0 +1,110 @@
+/*
+ * nestjs-cls copies its context for each nested `@Transactional()` method, and never removes the transaction from those
+ * copies. An event handler inherits the copy of its publisher. It would join the publisher's transaction, even after that
+ * has ended, and its own error would then roll nothing back.
+ *
+ * The host is therefore changed to hide a transaction from a call that holds a lock of its own, if that transaction
+ * belongs to another caller or has committed. A call that has once used a transaction keeps it, and so does the rest of
+ * a method that has failed, so that their late writes do not commit on the application's client.
+ */
+
+import { getCaller, getLeaseScope, type LeaseScope, runAsCaller } from '../../../core/lease/current-lease.js';
+import { isInherited, type TransactionOrigin } from '../../transaction/transaction-scopes.js';
+import { warnAtCallSite } from '../../check/warn-at-call-site.js';
+import { clientScopes } from '../../transaction/current-transaction.js';
+import { hasMethods, type Methods } from '../../transaction/transaction-client.js';
+
+type Host = Methods<'withTransaction' | 'withoutTransaction' | 'isTransactionActive', unknown>;
+type Work = () => unknown;
+
+interface Origin extends TransactionOrigin {
+  state: 'open' | 'succeeded' | 'failed';
+  /** The locked calls that use the transaction. */
+  readonly users: WeakSet<LeaseScope>;
+}
+
+const changedHosts = new WeakSet<object>();
+const origins = new WeakMap<object, Origin>();
+
+/** The objects that `txHost.tx` returns in place of some fenced transactions. */
+export const transactionViews = new WeakMap<object, object>();
+
+export function separateTransactions(txHost: object): void {
+  const prototype = Object(Object.getPrototypeOf(txHost)) as object;
+  // A mock has no such prototype.
+  if (changedHosts.has(txHost) || !('tx' in prototype) || !hasMethods(prototype, 'withoutTransaction')) return;
+  changedHosts.add(txHost);
+  const host = txHost as Host;
+  const [isActive, withTransaction] = [host.isTransactionActive.bind(host), host.withTransaction.bind(host)];
+  const getTx = (): unknown => Reflect.get(prototype, 'tx', host);
+  const getActive = (): object | undefined => (isActive() === true ? (getTx() as object) : undefined);
+
+  host.isTransactionActive = () => isVisible(getActive());
+  host.withTransaction = (...args) => {
+    const outer = getActive();
+    const savepointOf = args[0] === 'NESTED' && isVisible(outer) ? outer : undefined;
+    const apply = (work: Work): unknown => {
+      const tx = getActive();
+      return tx === undefined || tx === outer ? work() : recordOrigin(tx, savepointOf, work);
+    };
+    return withTransaction(...args.map((arg) => (typeof arg === 'function' ? new Proxy(arg as Work, { apply }) : arg)));
+  };
+  Object.defineProperty(host, 'tx', {
+    configurable: true,
+    get(): unknown {
+      const tx = getActive();
+      // Like `currentTransaction()`, this gives an open transaction to any caller that has not started its own.
+      if (tx && (isVisible(tx) || origins.get(tx)?.state === 'open')) return transactionViews.get(tx) ?? tx;
+      warnIfRolledBack();
+      let client = getTx();
+      // The callback runs synchronously.
+      if (tx) void host.withoutTransaction(() => Promise.resolve((client = getTx())).then(() => undefined));
+      return client;
+    },
+  });
+}
+
+function recordOrigin(tx: object, savepointOf: object | undefined, work: Work): unknown {
+  const shared = savepointOf && origins.get(savepointOf);
+  if (shared) {
+    origins.set(tx, shared);
+    return work();
+  }
+  return runAsCaller(async (caller) => {
+    const origin: Origin = { leases: getLeaseScope(), caller, state: 'open', users: new WeakSet() };
+    origins.set(tx, origin);
+    try {
+      const result = await work();
+      origin.state = 'succeeded';
+      return result;
+    } catch (error) {
+      origin.state = 'failed';
+      throw error;
+    }
+  });
+}
+
+function isVisible(tx: object | undefined): boolean {
+  const [origin, held] = [tx && origins.get(tx), getLeaseScope()];
+  if (!origin || !held) return tx !== undefined;
+  if (holdsOwnLock(origin) && (origin.state === 'succeeded' || isInherited(origin))) return false;
+  origin.users.add(held);
+  return true;
+}
+
+/** Whether the current async context has acquired a lock since it last used the transaction. */
+function holdsOwnLock({ leases, users }: Origin): boolean {
+  for (let held = getLeaseScope(); held && held !== leases && !users.has(held); held = held.outer)
+    if (!held.isReentrant) return true;
+  return false;
+}
+
+/** Such a query cannot be refused, because applications also use `txHost.tx` for work that follows a failure. */
+function warnIfRolledBack(): void {
+  const failed = clientScopes.find(({ hasFailed }) => hasFailed);
+  if (!failed || failed.leases !== getLeaseScope() || failed.caller !== getCaller()) return;
+  warnAtCallSite(
+    "txHost.tx was used after its fenced transaction had rolled back. It is now the application's client, so a write commits, " +
+      'unfenced. Await every query, use Promise.allSettled() instead of Promise.all(), or start independent work in detached().',
+  );
+}

@@ -1,0 +1,128 @@
+/*
+ * With pg, mysql2 and Drizzle, a transaction is only a pooled connection, which another call takes next. The callback
+ * therefore gets a view of the connection, which stops using it when the transaction ends. A late query is refused after
+ * a rollback. After a commit, it runs in a transaction of its own, in order with the other late queries of that call.
+ */
+
+import { CallSite } from '../../../core/diagnostics/call-site.js';
+import { createView, type Method } from '../../transaction/intercept.js';
+import { controlsTransaction, getSql, needsSession } from '../../transaction/transaction-control.js';
+import { createLateQueryError } from '../../transaction/transaction.errors.js';
+import { warnAtCallSite } from '../../check/warn-at-call-site.js';
+import type { StatementMonitor } from '../../transaction/statement.monitor.js';
+import { hasMethods, type Methods, runInTransaction } from '../../transaction/transaction-client.js';
+
+type Name = string | symbol;
+type Run = (args: unknown[]) => Promise<unknown>;
+
+/** mysql2's methods that end the transaction. */
+const CONTROL = new Set<Name>(['beginTransaction', 'commit', 'rollback', 'changeUser', 'reset']);
+/** These would free the connection while its transaction is open. */
+const RELEASE = new Set<Name>(['release', 'end', Symbol.asyncDispose, Symbol.dispose]);
+/** After the transaction, these would disturb the connection's next user. */
+const DISRUPT = new Set<Name>(['destroy', 'close', 'pause']);
+
+interface ViewOptions {
+  /** Returns the connection of another transaction of the same client. */
+  readonly getConnection: (tx: unknown) => unknown;
+  /** Whether the client itself uses the view too, to end the transaction and to release the connection. */
+  readonly isSharedWithClient: boolean;
+}
+
+/** Returns a view of a pg `PoolClient`, or of a `PoolConnection` of `mysql2/promise`. */
+export function createConnectionView(connection: object, monitor: StatementMonitor, options: ViewOptions): object {
+  const runLate = createLateRunner(monitor, options);
+  let isReleased = false;
+  const isClient = (): boolean => options.isSharedWithClient && !isReleased && !monitor.isCallback;
+
+  /** Returns what to do instead of calling the method, if anything. */
+  const divert = (name: Name, [statement]: unknown[]): Run | undefined => {
+    const sql = getSql(statement);
+    if (isClient() && controlsTransaction(sql, monitor.engine)) return undefined;
+    const refusal = CONTROL.has(name) ? monitor.refuse() : monitor.refuseControl(sql);
+    if (refusal) return () => Promise.reject(refusal);
+    return monitor.isLate ? (args) => runLate(name, args) : undefined;
+  };
+
+  const wrap = (target: object, reply: typeof replyAsPg): object =>
+    createView(target, (name, method) => {
+      if (DISRUPT.has(name)) return (...args) => (monitor.isOpen ? method(...args) : undefined);
+      if (RELEASE.has(name))
+        return (...args) => (isClient() ? ((isReleased = true), method(...args)) : Promise.resolve());
+      if (name === 'promise') return () => view;
+      if (name !== 'query' && name !== 'execute' && name !== 'prepare' && !CONTROL.has(name)) return undefined;
+      return (...args) => {
+        const run = divert(name, args);
+        if (run) return reply(args, run);
+        return name === 'prepare' && target === connection ? prepare(method, args[0]) : method(...args);
+      };
+    });
+  // mysql2 caches the statement, so `execute` reuses it.
+  const prepare = async (method: Method, sql: unknown): Promise<unknown> => {
+    const execute = (values: unknown): unknown => (view as Methods<'execute'>).execute(sql, values);
+    return Object.assign((await method(sql)) as object, { execute });
+  };
+
+  const view = wrap(connection, replyAsPg);
+  // mysql2 has its callback API in this property, and sends all statements through it.
+  const { connection: core } = connection as { connection?: object };
+  const isMysql2 = core !== undefined && hasMethods(core, 'query', 'promise');
+  if (isMysql2) Object.assign(view, { connection: wrap(core, replyAsMysql2) });
+  monitor.watchConnection(isMysql2 ? core : connection, 'query', 'execute');
+  return view;
+}
+
+function createLateRunner(monitor: StatementMonitor, { getConnection }: ViewOptions) {
+  let previous: Promise<unknown> = Promise.resolve();
+  return async (name: Name, args: unknown[]): Promise<unknown> => {
+    // A cursor or a prepared statement would need the connection for as long as it is used.
+    if (
+      (name !== 'query' && name !== 'execute') ||
+      hasMethods(args[0], 'submit') ||
+      needsSession(getSql(args[0]), monitor.engine)
+    )
+      throw createLateQueryError();
+    const [turn, callSite] = [previous, new CallSite()];
+    let finish!: () => void;
+    previous = new Promise<void>((resolve) => (finish = resolve));
+    try {
+      await turn;
+      if (!(await monitor.outcome)) throw createLateQueryError();
+      warnAtCallSite(
+        'A query ran after its fenced transaction had committed, so it is not fenced. Add `await` to every query in the transaction callback.',
+        callSite,
+      );
+      return await runInTransaction(monitor.client, (tx) => (getConnection(tx) as Methods<typeof name>)[name](...args));
+    } finally {
+      finish();
+    }
+  };
+}
+
+/** Reports the outcome of `run` to a cursor, to a callback, or as a promise. */
+function replyAsPg(args: unknown[], run: Run): unknown {
+  const [query, ...rest] = args;
+  if (hasMethods(query, 'submit', 'handleError')) {
+    run(args).catch((error: unknown) => (query as Methods<'handleError', void>).handleError(error));
+    return query;
+  }
+  const { callback: own, ...config } = (typeof query === 'object' ? { ...query } : {}) as { callback?: unknown };
+  const callback = [...rest, own].find((value) => typeof value === 'function') as Method | undefined;
+  if (!callback) return run(args);
+  void run([own ? config : query, ...rest.filter((value) => value !== callback)]).then(
+    (result) => callback(null, result),
+    (error: unknown) => callback(error),
+  );
+  return undefined;
+}
+
+/** Reports the outcome of `run` to a callback. Without one, the caller expects a stream of rows. */
+function replyAsMysql2(args: unknown[], run: Run): unknown {
+  const callback = args.at(-1) as Method;
+  if (typeof callback !== 'function') throw createLateQueryError();
+  void run(args.slice(0, -1)).then(
+    (result) => callback(null, ...(result as unknown[])),
+    (error: unknown) => callback(error),
+  );
+  return undefined;
+}

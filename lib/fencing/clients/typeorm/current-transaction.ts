@@ -1,0 +1,74 @@
+import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
+import { LockUsageError } from '../../../core/contract/errors.js';
+import type { Lease } from '../../../core/lease/lease.js';
+import type { LeaseSet } from '../../../core/lease/lease-set.js';
+import { adviseOnMissingTransaction, encloses, TransactionScopes } from '../../transaction/transaction-scopes.js';
+import { getDataSource, unwrapDataSource } from './data-source.js';
+
+/** A scope has the application's DataSource, even if the transaction runs on the dedicated SQLite connection. */
+const scopes = new TransactionScopes<DataSource, EntityManager>();
+
+/** Runs `work` with `manager` as the current transaction of its async context. */
+export function runInTransactionScope<T>(
+  dataSource: DataSource,
+  manager: EntityManager,
+  work: (manager: EntityManager) => Promise<T>,
+  lease?: Lease | LeaseSet,
+): Promise<T> {
+  return scopes.run(dataSource, manager, () => work(manager), lease);
+}
+
+/**
+ * Test helper that makes {@link currentTransaction} return `manager` while `work` runs. It does not start a
+ * transaction. Pass the manager of a test database, or a mock.
+ */
+export function insideTransaction<T>(manager: EntityManager, work: () => Promise<T>): Promise<T> {
+  return runInTransactionScope(getDataSource(manager), manager, work);
+}
+
+/**
+ * Returns the EntityManager of the innermost `fencedTransaction()` or `plainTransaction()` in the current async
+ * context.
+ *
+ * @throws LockUsageError if no such transaction is open
+ */
+export function currentTransaction(): EntityManager {
+  const manager = findCurrentTransaction();
+  if (manager) return manager;
+  const fix =
+    'Call it from a method with `transaction: true`, or from the callback of fencedTransaction() or plainTransaction(), in the same async context.';
+  throw new LockUsageError(`currentTransaction() found no open transaction. ${adviseOnMissingTransaction(fix)}`);
+}
+
+/** Like {@link currentTransaction}, but returns `undefined` if no transaction is open. */
+export function findCurrentTransaction(): EntityManager | undefined {
+  return scopes.findOpen()?.tx;
+}
+
+/** Whether the calling code was started inside a transaction that is still open, even one of another caller. */
+export function hasEnclosingTransaction(): boolean {
+  return scopes.listOpen().length > 0;
+}
+
+/** Whether the calling code is the transaction callback for `runner`, or a task that it has started. */
+export function isInCallback(runner: QueryRunner): boolean {
+  return scopes.find(({ tx }) => tx?.queryRunner === runner) !== undefined;
+}
+
+/** @throws LockUsageError if a transaction of this DataSource is already open in the current async context */
+export function assertNoOpenTransaction(dataSource: DataSource, lease?: Lease | LeaseSet): void {
+  // The typeorm-transactional package exposes its current transaction through `dataSource.manager`.
+  const { queryRunner } = dataSource.manager;
+  const unwrapped = unwrapDataSource(dataSource);
+  // On SQLite, the transaction's manager belongs to the dedicated DataSource, so compare both.
+  const open = scopes
+    .listOpen()
+    .filter(({ client, tx }) => client === unwrapped || (tx && getDataSource(tx)) === unwrapped);
+  // SQLite runs one transaction at a time, so two callers could wait for each other forever.
+  const isIndependent = open.every((scope) => !encloses(scope, lease) && unwrapped.options.type !== 'better-sqlite3');
+  if (isIndependent && queryRunner?.isTransactionActive !== true) return;
+  throw new LockUsageError(
+    'A transaction is already open on this DataSource. The lock would be released before the outer transaction commits, so the next ' +
+      'holder would not see its writes. Use currentTransaction() in the inner method, or remove the outer transaction.',
+  );
+}

@@ -1,0 +1,121 @@
+import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
+import { assertKnownOptions } from '../../../core/contract/option-checks.js';
+import type { Lease } from '../../../core/lease/lease.js';
+import type { LeaseSet } from '../../../core/lease/lease-set.js';
+import type { Claim } from '../../../core/recipes/claims/claim.js';
+import { unwrapDriverError } from '../../../sql-common/diagnosis.js';
+import { toFenceError } from '../../check/fence.diagnosis.js';
+import { toTransactionLease } from '../../transaction/to-transaction-lease.js';
+import { isClosedConnection, toLostError } from '../../transaction/transaction.errors.js';
+import { getErrorContext, hasTimeLeft } from '../../transaction/transaction-leases.js';
+import { assertNoOpenTransaction, runInTransactionScope } from './current-transaction.js';
+import { beginFencedTransaction } from './fenced-transaction.starter.js';
+import { unwrapDataSource } from './data-source.js';
+import { createEngineAdapter } from './engine.adapter.js';
+import { explainIdleTimeout, isRunnerReleasedError } from './idle-timeout.js';
+import { connectFromPool } from './pool.js';
+import type { SendCommit } from './query.monitor.js';
+import { runAndCommit, type FencedTransactionOptions } from './transaction.js';
+
+type Work<T> = (manager: EntityManager) => Promise<T>;
+
+/**
+ * Runs `work` in a database transaction that is protected by the lease's fencing token, so that a stale lock holder
+ * cannot commit. The lock may come from any backend.
+ *
+ * The first statement is the fencing check. It locks the key's row in the fence table, so the next holder's transaction
+ * waits until this one ends. If the check conflicts with another transaction, it is retried while the lease is held.
+ * Create the fence table with the migration `CreateFences1767225600001` or with `fenceTableDdl()`, and grant SELECT,
+ * INSERT and UPDATE on it.
+ *
+ * Avoid slow work inside the transaction. PostgreSQL and MariaDB abort it if it stays idle, or the check waits for a
+ * row lock, for longer than the lease length. On PostgreSQL the lock timeout also applies to your own statements. MySQL
+ * has an idle timeout only with the option `mysqlIdleTimeout`.
+ *
+ * On SQLite, transactions run one at a time on a dedicated connection. Use {@link plainTransaction} for the
+ * application's other transactions.
+ *
+ * With a claim in place of the lease, the lease length is 10 s, and an expired claim still commits until a newer owner
+ * has raised the fence.
+ *
+ * @returns the result of `work`, after COMMIT
+ * @throws StaleTokenError if a newer holder has written, or the tick is already committed. Nothing is written.
+ * @throws LockLostError if the lease is lost before the transaction begins or before COMMIT
+ * @throws LockUsageError if the lease was released, a transaction of the same DataSource is already open, `work`
+ * tried to end the transaction, the database is an in-memory SQLite database, or the key
+ * is fenced by tokens from a different kind of backend
+ * @throws LockBackendError if the fencing check cannot run (for example, no fence table or no connection), or if
+ * PostgreSQL rolled the transaction back because it was idle for too long
+ * @throws any other error from `work`, its statements or COMMIT, unchanged
+ */
+export function fencedTransaction<T>(
+  dataSource: DataSource,
+  lease: Lease | LeaseSet | Claim,
+  work: Work<T>,
+): Promise<T>;
+export function fencedTransaction<T>(
+  dataSource: DataSource,
+  lease: Lease | LeaseSet | Claim,
+  options: FencedTransactionOptions,
+  work: Work<T>,
+): Promise<T>;
+export async function fencedTransaction<T>(
+  given: DataSource,
+  held: Lease | LeaseSet | Claim,
+  ...rest: readonly [Work<T>] | readonly [FencedTransactionOptions, Work<T>]
+): Promise<T> {
+  const [options, work] = rest.length === 1 ? [{}, rest[0]] : rest;
+  assertKnownOptions(options, ['isolation', 'table', 'tick', 'mysqlIdleTimeout']);
+  const lease = toTransactionLease(held);
+  lease.assertHeld();
+  assertNoOpenTransaction(given, lease);
+  const dataSource = unwrapDataSource(given);
+  const context = getErrorContext(lease);
+  const isHeld = (): boolean => {
+    lease.assertHeld();
+    return true;
+  };
+  const connectWhileHeld = (runner: QueryRunner): Promise<void> => connectFromPool(runner, isHeld, context);
+  const adapter = await createEngineAdapter(dataSource, connectWhileHeld).catch((error: unknown) => {
+    // Only MySQL and MariaDB run a query here, to detect the server type.
+    throw toFenceError(error, { engine: 'mysql', table: options.table, typeorm: dataSource.options }, context);
+  });
+  const mayWait = (): boolean => hasTimeLeft(lease);
+  const progress = { hasBegun: false, isCommitting: false };
+  const assertHeld = (): void => lease.assertHeld();
+  const sendCommit: SendCommit = (send) => {
+    // The subscribers may have taken a long time.
+    lease.assertHeld();
+    progress.isCommitting = true;
+    return adapter.commit(send, mayWait);
+  };
+  const explainLoss = (error: unknown): unknown =>
+    progress.isCommitting || !isClosedRunner(error) ? undefined : toLostError(lease, error);
+  try {
+    return await adapter.run(mayWait, async (source) => {
+      const transaction = await beginFencedTransaction(source, adapter, lease, options);
+      progress.hasBegun = true;
+      const runWork = (manager: EntityManager): Promise<T> => runInTransactionScope(dataSource, manager, work, lease);
+      const run = (): Promise<T> =>
+        runAndCommit(transaction, runWork, { engine: adapter.engine, sendCommit, assertHeld }).catch(
+          (error: unknown) => {
+            throw explainLoss(error) ?? error;
+          },
+        );
+      return await (adapter.engine === 'postgres' ? explainIdleTimeout(transaction, context, run) : run());
+    });
+  } catch (error) {
+    if (progress.hasBegun) throw error;
+    const { engine, schema } = adapter;
+    throw (
+      explainLoss(error) ??
+      toFenceError(error, { engine, schema, table: options.table, typeorm: dataSource.options }, context)
+    );
+  }
+}
+
+/** Only TypeORM's own errors count, because the callback may also use other sockets. */
+function isClosedRunner(error: unknown): boolean {
+  const driverError = unwrapDriverError(error);
+  return isRunnerReleasedError(error) || (driverError !== error && isClosedConnection(driverError));
+}

@@ -1,0 +1,48 @@
+import type { QueryRunner } from 'typeorm';
+import { LockBackendError, type LockErrorContext } from '../../../core/contract/errors.js';
+import { withTimeout } from '../../../core/util/watchdog.js';
+
+/** Longer than any normal wait on a busy pool. */
+const CONNECT_TIMEOUT_MS = 30_000;
+const POLL_INTERVAL_MS = 250;
+
+/**
+ * Obtains a connection from the application's pool, with a timeout. Without the timeout, the call would hang forever if
+ * all connections were held by transactions that are themselves waiting for this one.
+ *
+ * @param mayWait Returns whether to keep waiting. It may also throw to abort the wait.
+ * @throws LockBackendError if no connection becomes available in time
+ */
+export async function connectFromPool(
+  runner: QueryRunner,
+  mayWait: () => boolean,
+  context: LockErrorContext,
+): Promise<void> {
+  const deadline = performance.now() + CONNECT_TIMEOUT_MS;
+  const connection = { isReady: false };
+  const connected = runner.connect().then(() => {
+    connection.isReady = true;
+  });
+  try {
+    while (!connection.isReady && performance.now() < deadline && mayWait()) {
+      await withTimeout(connected, POLL_INTERVAL_MS, { keepAlive: true });
+    }
+    if (!connection.isReady) throw new Error('Timed out waiting for a connection from the pool.');
+  } catch (error) {
+    // Release a late connection when it arrives. Releasing the runner before then would leak the connection.
+    void connected.then(() => runner.release()).catch(() => undefined);
+    throw isPoolError(error) ? createPoolExhaustedError(error, context) : error;
+  }
+}
+
+/** Server and network errors have a `code`. Errors raised by the pool itself do not. */
+function isPoolError(error: unknown): boolean {
+  return error instanceof Error && !('code' in error);
+}
+
+function createPoolExhaustedError(cause: unknown, context: LockErrorContext): LockBackendError {
+  const message =
+    "No connection became available in the DataSource's pool, probably because open transactions hold them all. " +
+    'Acquire the lock outside other transactions, or increase `poolSize`.';
+  return new LockBackendError(message, { ...context, outcome: 'not-applied', transient: true, cause });
+}

@@ -1,0 +1,157 @@
+import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
+import { LockUsageError } from '../../../core/contract/errors.js';
+import type { SqlEngine } from '../../../sql-common/engine.js';
+import { warnAfterCommit } from '../../transaction/transaction.errors.js';
+import { guardAgainstDeadlock } from './deadlock.guard.js';
+import { QueryMonitor, type SendCommit } from './query.monitor.js';
+
+/** A transaction isolation level. Ignored on SQLite, where transactions are always serializable. */
+export type Isolation = 'READ COMMITTED' | 'REPEATABLE READ' | 'SERIALIZABLE';
+
+/** Options of `fencedTransaction()`. */
+export interface FencedTransactionOptions {
+  /** Defaults to the level of the DataSource or the server. SQLite's transactions are always serializable. */
+  readonly isolation?: Isolation | undefined;
+  /** The name of the fence table. Defaults to `nestjs_locked_fences`. */
+  readonly table?: string | undefined;
+  /**
+   * The value of `currentTick()` in a job with `once: 'tick'`. Only one transaction per tick can commit, so the job
+   * takes effect exactly once, even if its process dies right after COMMIT. `transaction: true` sets this option
+   * automatically.
+   */
+  readonly tick?: Date | undefined;
+  /**
+   * Whether MySQL rolls the transaction back if it stays idle for longer than the lease length, as PostgreSQL and MariaDB
+   * always do. Without it, a paused holder blocks the next one until it resumes. Default: `false`.
+   */
+  readonly mysqlIdleTimeout?: boolean | undefined;
+}
+
+/** An open transaction with exclusive use of its connection. */
+export interface OpenTransaction {
+  readonly runner: QueryRunner;
+  /** Releases the connection. Call it once, after COMMIT or ROLLBACK. */
+  readonly close: () => Promise<void>;
+}
+
+interface BeginOptions {
+  readonly isolation?: Isolation | undefined;
+  /** Obtains the connection before BEGIN. If it fails, it must not leave a connection checked out. */
+  readonly connect?: ((runner: QueryRunner) => Promise<void>) | undefined;
+  /** Runs as the first step inside the transaction. */
+  readonly afterBegin: (runner: QueryRunner) => Promise<void>;
+  /** Runs after the transaction has ended, before the connection is released. */
+  readonly restore?: ((runner: QueryRunner) => Promise<void>) | undefined;
+}
+
+/** Begins a transaction. On failure, rolls back, releases the connection and rethrows the original error. */
+export async function beginTransaction(
+  source: DataSource,
+  { isolation, connect, afterBegin, restore }: BeginOptions,
+): Promise<OpenTransaction> {
+  const runner = source.createQueryRunner();
+  await connect?.(runner);
+  let hasBegun = false;
+  const close = async (): Promise<void> => {
+    // There is nothing to restore if the transaction never began or the connection is already gone.
+    if (hasBegun && !runner.isReleased) await restore?.(runner).catch(() => undefined);
+    await runner.release();
+  };
+  try {
+    await runner.startTransaction(isolation);
+    hasBegun = true;
+    await afterBegin(runner);
+    return { runner, close };
+  } catch (error) {
+    await rollBack(runner);
+    await close();
+    throw error;
+  }
+}
+
+/** How to end a transaction. */
+interface CommitOptions {
+  readonly engine: SqlEngine;
+  readonly sendCommit: SendCommit;
+  /** Set for a fenced transaction. It runs before TypeORM's subscribers, and throws if the lease has ended. */
+  readonly assertHeld?: () => void;
+}
+
+/**
+ * Runs `work` in the transaction, and commits. Any error before the commit causes a rollback and is rethrown unchanged.
+ * A fenced transaction does not report a failure once it has committed.
+ */
+export async function runAndCommit<T>(
+  { runner, close }: OpenTransaction,
+  work: (manager: EntityManager) => Promise<T>,
+  { engine, sendCommit, assertHeld }: CommitOptions,
+): Promise<T> {
+  const monitor = new QueryMonitor(runner, assertHeld && engine);
+  let hasSucceeded = false;
+  let removeGuard: (() => Promise<unknown>) | undefined;
+  try {
+    if (engine === 'mysql' || engine === 'mariadb')
+      removeGuard = guardAgainstDeadlock(Object(await runner.connect()) as object);
+    const result = await work(runner.manager);
+    await monitor.endCallback('before commit');
+    monitor.assertOpen();
+    assertHeld?.();
+    await monitor.commit(sendCommit).catch((error: unknown) => {
+      if (!assertHeld || monitor.outcome !== 'committed') throw error;
+      warnAfterCommit(error);
+    });
+    if (runner.isTransactionActive && monitor.outcome !== 'committed') throw createNestedTransactionError();
+    hasSucceeded = true;
+    return result;
+  } finally {
+    await monitor.endCallback('rollback');
+    await removeGuard?.();
+    await monitor.end(async () => {
+      // A subscriber may have begun another transaction after the commit. If one prevents a nested transaction from
+      // starting, TypeORM forgets the outer one.
+      const isForgotten = !hasSucceeded && !monitor.outcome && !runner.isTransactionActive;
+      await rollBack(runner);
+      if (isForgotten && !runner.isReleased) await forceRollBack(runner);
+    });
+    // A rollback subscriber may have left a transaction running too.
+    await monitor.endCallback('rollback');
+    if (runner.isTransactionActive && !runner.isReleased) await monitor.end(() => forceRollBack(runner));
+    monitor.allowRelease();
+    await close();
+  }
+}
+
+/** Rolls back and ignores failures, so that the caller can report the error that caused the rollback. */
+async function rollBack(runner: QueryRunner): Promise<void> {
+  try {
+    // Each call ends only one level of nested transactions.
+    while (runner.isTransactionActive && !runner.isReleased) await runner.rollbackTransaction();
+  } catch {
+    // A subscriber may have thrown before ROLLBACK was sent.
+    await forceRollBack(runner);
+  }
+}
+
+/** The connection must not return to the pool with an open transaction. */
+async function forceRollBack(runner: QueryRunner): Promise<void> {
+  await runner.query('ROLLBACK').catch(() => destroyConnection(runner));
+}
+
+/**
+ * Closes a connection that could not be rolled back, so that the pool does not reuse it. A driver can time out a
+ * statement and still leave the connection open.
+ */
+async function destroyConnection(runner: QueryRunner): Promise<void> {
+  const connection = (await runner.connect().catch(() => undefined)) as
+    | { destroy?(): unknown; end?(): unknown }
+    | undefined;
+  if (connection?.destroy) connection.destroy();
+  else await connection?.end?.();
+}
+
+/** With a nested transaction still open, TypeORM's commit ends only the nested one. */
+function createNestedTransactionError(): LockUsageError {
+  return new LockUsageError(
+    'A nested transaction was still open when the transaction callback returned, so nothing was committed. Add `await` to the nested transaction.',
+  );
+}

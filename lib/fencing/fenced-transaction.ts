@@ -1,0 +1,74 @@
+import { LockUsageError } from '../core/contract/errors.js';
+import { assertKnownOptions } from '../core/contract/option-checks.js';
+import type { Lease } from '../core/lease/lease.js';
+import type { LeaseSet } from '../core/lease/lease-set.js';
+import type { Claim } from '../core/recipes/claims/claim.js';
+import { toTransactionLease } from './transaction/to-transaction-lease.js';
+import { encloses } from './transaction/transaction-scopes.js';
+import { clientScopes } from './transaction/current-transaction.js';
+import { runOnMongoose } from './clients/mongodb/mongoose.client.js';
+import { runFenced } from './transaction/retry-loop.js';
+import {
+  type AnyTransactionClient,
+  type FencedTransactionOptions,
+  isTransactionClient,
+} from './transaction/transaction-client.js';
+
+type Work<Tx, T> = (tx: Tx) => Promise<T>;
+
+/**
+ * The programmatic form of `transaction: true`. Runs the fencing check and `work` in one transaction, checks the lease,
+ * and commits. A check that conflicts with another transaction is retried while the lease is held. An SQL server rolls
+ * the transaction back if it stays idle for longer than the lease length.
+ *
+ * With a claim in place of the lease, the lease length is 10 s, and an expired claim still commits until a newer owner
+ * has raised the fence.
+ *
+ * @param client The result of a function such as `prismaTransactions()`.
+ * @returns the result of `work`, after COMMIT
+ * @throws StaleTokenError if a newer holder has written, or the tick is already committed. Nothing is written.
+ * @throws LockLostError if the lease is lost before COMMIT. Nothing is written.
+ * @throws LockUsageError if a transaction of the client is already open, `work` has aborted the transaction or tried to
+ * end it, the lease is shared or released, or the key is fenced by tokens from a different kind of backend
+ * @throws LockBackendError if the fencing check cannot run, the connection fails between `work` and COMMIT, or the
+ * database cannot confirm the commit. Only in the last case is `outcome` `'unknown'`.
+ * @throws any other error from `work`, its statements or COMMIT, unchanged
+ */
+export function fencedTransaction<Tx, T>(
+  client: AnyTransactionClient<Tx>,
+  lease: Lease | LeaseSet | Claim,
+  work: Work<Tx, T>,
+): Promise<T>;
+export function fencedTransaction<Tx, T>(
+  client: AnyTransactionClient<Tx>,
+  lease: Lease | LeaseSet | Claim,
+  options: FencedTransactionOptions,
+  work: Work<Tx, T>,
+): Promise<T>;
+export async function fencedTransaction<Tx, T>(
+  client: AnyTransactionClient<Tx>,
+  held: Lease | LeaseSet | Claim,
+  ...rest: readonly [Work<Tx, T>] | readonly [FencedTransactionOptions, Work<Tx, T>]
+): Promise<T> {
+  const [options, work] = rest.length === 1 ? [{}, rest[0]] : rest;
+  assertKnownOptions(options, ['table', 'tick']);
+  if (!isTransactionClient(client))
+    throw new LockUsageError(
+      'fencedTransaction() needs a client, such as prismaTransactions(prisma), as its first argument.',
+    );
+  const lease = toTransactionLease(held);
+  lease.assertHeld();
+  const isNested = clientScopes.listOpen().some((scope) => scope.client === client.client && encloses(scope, lease));
+  // The client may still report a fenced transaction that has ended, or that belongs to another caller.
+  const outer = clientScopes.find((scope) => scope.client === client.client);
+  if (isNested || client.isInTransaction?.(outer?.tx)) {
+    throw new LockUsageError(
+      'A transaction is already open on this client. The lock would be released before the outer transaction commits, so the next ' +
+        'holder would not see its writes. Remove the outer transaction, or remove `transaction` from the inner method.',
+    );
+  }
+  const runWork = (tx: Tx): Promise<T> => clientScopes.run(client.client, tx, () => work(tx), lease);
+  return await ('query' in client
+    ? runFenced(client, lease, options, runWork)
+    : runOnMongoose(client, lease, options, runWork));
+}

@@ -1,0 +1,37 @@
+import { LockUsageError } from '../../core/contract/errors.js';
+import { adviseOnMissingTransaction, TransactionScopes } from './transaction-scopes.js';
+import { isTransactionClient, type TransactionOf } from './transaction-client.js';
+
+export const clientScopes = new TransactionScopes<object, unknown>();
+
+/** Maps a request's own instance of a client to the registered one. */
+export const clientAliases = new WeakMap<object, object>();
+
+/**
+ * Returns the fenced transaction that is open on `client` in the current async context. Only its queries are fenced.
+ *
+ * @param client The database client that was registered, such as the `PrismaService`, or its `TransactionClient`.
+ * @throws LockUsageError if no fenced transaction is open on that client
+ */
+export function currentTransaction<Client extends object>(client: Client): TransactionOf<Client> {
+  const [own, registered] = [unwrap(client), clientAliases.get(client)];
+  const scope = clientScopes.findOpen((candidate) => candidate.client === own || candidate.client === registered);
+  if (scope) return scope.tx as TransactionOf<Client>;
+  const advice = adviseOnMissingTransaction(
+    'Call it from a method with `transaction: true`, in the same async context, and pass the client that is registered in the ' +
+      '`transactions` option of LockModule.',
+  );
+  throw new LockUsageError(`currentTransaction() found no open transaction on this client. ${advice}`);
+}
+
+/**
+ * Test helper that makes `currentTransaction(client)` return `tx` while `work` runs. It does not start a transaction.
+ * Both objects may be mocks, or the client of a test database.
+ */
+export function insideTransaction<T>(client: object, tx: object, work: () => Promise<T>): Promise<T> {
+  return clientScopes.run(unwrap(client), tx, work);
+}
+
+function unwrap(client: object): object {
+  return isTransactionClient(client) ? client.client : client;
+}

@@ -1,0 +1,117 @@
+import { LockUsageError } from '../../core/contract/errors.js';
+import type { SqlEngine } from '../../sql-common/engine.js';
+import { buildMysqlRead, buildMysqlUpsert, buildPostgresUpsert, checkFences, type Row } from '../check/fence.upsert.js';
+import type { FencingToken } from '../check/fencing-token.js';
+import { getFirstRow, getRows } from '../check/result-rows.js';
+
+export type Query = (sql: string) => PromiseLike<unknown>;
+
+/** The engine-specific steps of one fenced transaction. */
+export interface Statements {
+  /** Runs the fencing check. */
+  raise(query: Query): Promise<RaisedFences>;
+  /** Settings that outlive the transaction, and must be restored before the connection returns to the pool. */
+  readonly session?: { readonly apply: string; readonly restore: readonly string[] };
+}
+
+/** The questions that can be asked about a transaction once it has passed the fencing check. */
+export interface RaisedFences {
+  /** The statement of the open check. It fails, or `isOpen` rejects its result, if the transaction has ended. */
+  readonly openCheck: string;
+  isOpen(result: unknown): boolean;
+  /** Asks after COMMIT whether it took effect. Returns `undefined` if the database no longer shows that. */
+  hasCommitted(query: Query): Promise<boolean | undefined>;
+}
+
+export interface Dialect {
+  readonly engine: SqlEngine;
+  createStatements(table: string, fences: readonly FencingToken[], timeoutMs: number): Statements;
+}
+
+/** @param hasTransactionIds Whether the server has `txid_current()` and `txid_status()`, and the role may call them. */
+export function createPostgresDialect(hasTransactionIds: boolean, usesTimeouts = true): Dialect {
+  const columns = hasTransactionIds ? ['CAST(txid_current() AS text) AS txid'] : [];
+  const describe = ({ txid }: Row): RaisedFences => ({
+    // Fails outside a transaction and in an aborted one. It names no table, because the role or search path may have changed.
+    openCheck: 'SAVEPOINT nestjs_locked',
+    isOpen: () => true,
+    // The status is "in progress" if a test has put the transaction into a savepoint of its own.
+    hasCommitted: async (query) =>
+      !hasTransactionIds ||
+      getFirstRow(await query(`SELECT txid_status(${BigInt(String(txid))}) AS status`))['status'] !== 'aborted',
+  });
+  return {
+    engine: 'postgres',
+    createStatements: (table, fences, timeoutMs) => ({
+      async raise(query) {
+        const upsert = async (batch: readonly FencingToken[]) =>
+          getRows(await query(buildPostgresUpsert(table, batch, usesTimeouts ? timeoutMs : undefined, ...columns)));
+        return describe(await checkFences(fences, upsert));
+      },
+    }),
+  };
+}
+
+/**
+ * A deadlock rolls the transaction back, and the server then runs further statements as if nothing had happened. The
+ * session's settings put them into a read-only transaction, in which the open check fails.
+ *
+ * @param version The result of `SELECT version()`.
+ */
+export function createMysqlDialect(version: string): Dialect {
+  return {
+    engine: 'mysql',
+    createStatements: (table, fences, timeoutMs) => ({
+      async raise(query) {
+        const row = await checkFences(fences, async (batch) => {
+          await query(buildMysqlUpsert(table, batch));
+          return getRows(await query(buildMysqlRead(table, batch)));
+        });
+        return describeMysqlFences(table, fences.slice(0, 1), row);
+      },
+      session: createMysqlSession(version, timeoutMs),
+    }),
+  };
+}
+
+/** The fencing check has changed `row`, and a rollback undoes that change. */
+function describeMysqlFences(table: string, fence: readonly FencingToken[], row: Row): RaisedFences {
+  const read = ({ token = -1, raised = -1 }: Row) => ({ token: BigInt(String(token)), raised: BigInt(String(raised)) });
+  const hasChange = (result: unknown): boolean | undefined => {
+    const [written, stored] = [read(row), read(getFirstRow(result))];
+    return stored.token > written.token ? undefined : stored.token === written.token && stored.raised >= written.raised;
+  };
+  return {
+    openCheck: buildMysqlRead(table, fence),
+    isOpen: (result) => hasChange(result) === true,
+    hasCommitted: async (query) => hasChange(await query(buildMysqlRead(table, fence, { locks: false }))),
+  };
+}
+
+function createMysqlSession(version: string, timeoutMs: number): NonNullable<Statements['session']> {
+  const isMariadb = /mariadb/i.test(version);
+  const seconds = Math.max(1, Math.ceil(timeoutMs / 1000));
+  const readOnly = isMariadb && /^(10|11\.0)\./.test(version) ? 'tx_read_only' : 'transaction_read_only';
+  const settings = Object.entries({
+    [isMariadb ? 'idle_transaction_timeout' : 'wait_timeout']: seconds,
+    innodb_lock_wait_timeout: seconds,
+    autocommit: 0,
+    // Affects only later transactions. Should the session be used without being restored, writes fail instead of being lost.
+    [readOnly]: 1,
+  });
+  const resets = settings.map(([name]) => `SESSION ${name} = @nestjs_locked_${name}`);
+  return {
+    apply: `SET ${settings.map(([name, value]) => `@nestjs_locked_${name} = @@SESSION.${name}, SESSION ${name} = ${value}`).join(', ')}`,
+    // The client accepts queries until its own COMMIT or ROLLBACK. The chained transaction keeps them read-only until then.
+    // Restoring autocommit would end it, so that comes first. Prisma cannot send START TRANSACTION on MySQL.
+    restore: [`SET ${resets.slice(0, -1).join(', ')}`, 'ROLLBACK AND CHAIN', `SET ${resets.slice(-1).join()}`],
+  };
+}
+
+export function createUnsupportedError(cause?: unknown): LockUsageError {
+  return new LockUsageError(
+    'A registered client must connect to PostgreSQL, MySQL or MariaDB, run `query` in a real transaction, and return rows as ' +
+      'objects. On SQLite, use TypeORM or guard().',
+    { cause },
+  );
+}

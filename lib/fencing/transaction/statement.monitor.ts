@@ -1,0 +1,166 @@
+import { isPromise } from 'node:util/types';
+import type { LockUsageError } from '../../core/contract/errors.js';
+import type { SqlEngine } from '../../sql-common/engine.js';
+import { intercept } from './intercept.js';
+import { commitsImplicitly, controlsTransaction, getSql } from './transaction-control.js';
+import { createEndedError, createLateQueryError } from './transaction.errors.js';
+import { clientScopes } from './current-transaction.js';
+import { NestedTransactions } from '../clients/prisma/nested.transactions.js';
+import { hasMethods, type TransactionClient } from './transaction-client.js';
+
+/** The member of a built-in client that connects its transactions to a monitor. Spreading the client keeps it. */
+export const WATCH = Symbol('watch');
+
+/** Connects the monitor to a transaction, and returns the object that the callback receives in place of `tx`. */
+export type Watch = (tx: object, monitor: StatementMonitor) => object | Promise<object>;
+
+/**
+ * - `open`: the callback and the open checks run. Nobody may end the transaction.
+ * - `closing`: the library ends the transaction, which it does only on MySQL and MariaDB.
+ * - `handed back`: the client runs its hooks, and then its own COMMIT or ROLLBACK.
+ * - `ended`: the client has sent that statement, so the connection may belong to another call at any moment.
+ */
+type Phase = 'open' | 'closing' | 'handed back' | 'ended';
+
+/** Watches the statements on the connection of one fenced transaction, and stops the callback from ending it. */
+export class StatementMonitor {
+  /** Set once the callback has tried to end the transaction, which must then roll back. */
+  refusal: LockUsageError | undefined;
+  /** Whether the transaction has committed, once that is known. */
+  hasCommitted: boolean | undefined;
+  /** Resolves to {@link hasCommitted}. */
+  readonly outcome: Promise<boolean>;
+  readonly nested = new NestedTransactions(() => this.refuse());
+  #resolveOutcome!: (hasCommitted: boolean) => void;
+  #phase: Phase = 'open';
+  #callbackTx: unknown;
+  #seesStatements = false;
+  #openCheck: string | undefined;
+  #isLastStatementCheck = false;
+  readonly #undoAtEnd: (() => void)[] = [];
+  readonly #undoAtFinish: (() => void)[] = [];
+
+  constructor(
+    readonly client: TransactionClient & { readonly [WATCH]?: Watch },
+    readonly engine: SqlEngine,
+  ) {
+    this.outcome = new Promise((resolve) => (this.#resolveOutcome = resolve));
+  }
+
+  /** Whether a statement has followed the last open check, or `undefined` if the client's statements cannot be seen. */
+  get hasUncheckedStatement(): boolean | undefined {
+    return this.#seesStatements ? !this.#isLastStatementCheck : undefined;
+  }
+
+  get isOpen(): boolean {
+    return this.#phase === 'open';
+  }
+
+  /** Whether the calling code is the callback, or a task that it has started, and not the client or the library. */
+  get isCallback(): boolean {
+    return this.isOpen || clientScopes.find(({ tx }) => tx === this.#callbackTx) !== undefined;
+  }
+
+  /** Whether the connection may already belong to another call. */
+  get isLate(): boolean {
+    return this.#phase === 'ended';
+  }
+
+  /** Returns the object that the callback receives. */
+  async watch<Tx>(tx: Tx): Promise<Tx> {
+    return (this.#callbackTx = (await this.client[WATCH]?.(tx as object, this)) ?? tx) as Tx;
+  }
+
+  /**
+   * Watches the methods through which every statement reaches a connection, until the client ends the transaction.
+   * Does nothing if the connection lacks the first of them.
+   */
+  watchConnection(connection: unknown, ...names: [string, ...string[]]): void {
+    if (!hasMethods(connection, names[0])) return;
+    this.#seesStatements = true;
+    for (const name of names) {
+      const undo = intercept(connection as object, name, (args, send) =>
+        this.#send(getSql(args[0]), () => send(...args)),
+      );
+      this.#undoAtEnd.push(undo);
+    }
+  }
+
+  /**
+   * Makes `tx.commit()` and `tx.rollback()` throw in the callback. They would skip the last check of the lease, and
+   * release the connection before its session is restored. Sequelize calls `rollback()` itself after a deadlock.
+   */
+  refuseManualEnd(tx: unknown): void {
+    if (!hasMethods(tx, 'commit', 'rollback')) return;
+    for (const name of ['commit', 'rollback']) {
+      const undo = intercept(tx as object, name, (args, proceed) => {
+        if (this.isCallback || this.#phase === 'closing') throw this.refuse(args[0]);
+        return proceed(...args);
+      });
+      this.#undoAtFinish.push(undo);
+    }
+  }
+
+  /** Returns the error for a statement of the callback, if that statement would end the transaction. */
+  refuseControl(sql: string): LockUsageError | undefined {
+    return controlsTransaction(sql, this.engine) || commitsImplicitly(sql, this.engine) ? this.refuse() : undefined;
+  }
+
+  /** Returns the error for an attempt of the callback to end the transaction. */
+  refuse(cause?: unknown): LockUsageError {
+    if (!this.isOpen) return createLateQueryError();
+    this.refusal = createEndedError(cause);
+    // A second error, because some clients add their SQL to the message.
+    return createEndedError(cause);
+  }
+
+  /** Names the statement that checks whether the transaction is still open. */
+  expectCheck(sql: string): void {
+    this.#openCheck = sql;
+  }
+
+  advance(phase: 'closing' | 'handed back'): void {
+    this.#phase = phase;
+  }
+
+  /** Records the outcome, unless it is already known. */
+  settle(hasCommitted: boolean): void {
+    this.#resolveOutcome((this.hasCommitted ??= hasCommitted));
+  }
+
+  /** Undoes all changes to the client's objects. An outcome that is still unknown counts as a rollback. */
+  finish(): void {
+    this.#end();
+    for (const undo of this.#undoAtFinish.splice(0)) undo();
+    this.settle(false);
+  }
+
+  #send(sql: string, send: () => unknown): unknown {
+    const { isCallback } = this;
+    const refusal = isCallback && this.refuseControl(sql);
+    if (refusal) throw refusal;
+    if (isCallback || !controlsTransaction(sql, this.engine)) {
+      // A client may add a comment to the open check.
+      this.#isLastStatementCheck = this.#openCheck !== undefined && sql.includes(this.#openCheck);
+      return send();
+    }
+    if (this.#phase === 'handed back') this.#end();
+    const reply = send();
+    if (this.engine === 'postgres' && isPromise(reply)) void this.#readCommandTag(reply);
+    return reply;
+  }
+
+  /** The reply of pg to a COMMIT says `ROLLBACK` if the transaction was aborted. */
+  async #readCommandTag(reply: Promise<unknown>): Promise<void> {
+    const [result] = await Promise.allSettled([reply]);
+    const command: unknown =
+      result.status === 'fulfilled' ? Reflect.get(Object(result.value) as object, 'command') : 'ROLLBACK';
+    // A test may replace COMMIT with RELEASE SAVEPOINT.
+    if (command === 'COMMIT' || command === 'ROLLBACK') this.settle(command === 'COMMIT');
+  }
+
+  #end(): void {
+    this.#phase = 'ended';
+    for (const undo of this.#undoAtEnd.splice(0)) undo();
+  }
+}

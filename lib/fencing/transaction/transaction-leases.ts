@@ -1,0 +1,35 @@
+import type { LockErrorContext } from '../../core/contract/errors.js';
+import type { Lease } from '../../core/lease/lease.js';
+import type { LeaseSet } from '../../core/lease/lease-set.js';
+import type { FencingToken } from '../check/fencing-token.js';
+import { toFencingTokens } from '../check/to-fencing-tokens.js';
+
+/** Returns the tokens to check, followed by those of the tick. */
+export function listFences(lease: Lease | LeaseSet, tick: Date | undefined): FencingToken[] {
+  return toFencingTokens(lease, tick, toLeaseArray(lease)[0]?.storeKey);
+}
+
+/** The lease is renewed during the transaction, so the timeouts follow its full length and not the time that is left. */
+export function getTimeoutMs(lease: Lease | LeaseSet): number {
+  return Math.min(...toLeaseArray(lease).map(({ lengthMs, remainingMs }) => lengthMs ?? remainingMs));
+}
+
+/**
+ * Returns whether every lease has time left for another attempt.
+ *
+ * @throws LockLostError if a lease has been lost
+ */
+export function hasTimeLeft(lease: Lease | LeaseSet): boolean {
+  lease.assertHeld();
+  return toLeaseArray(lease).every(({ remainingMs }) => remainingMs > 0);
+}
+
+/** Returns the key and backend to attach to errors. For a lease set, they come from the first lease. */
+export function getErrorContext(lease: Lease | LeaseSet): LockErrorContext {
+  const [first] = toLeaseArray(lease);
+  return { key: first?.storeKey, backend: first?.backend };
+}
+
+export function toLeaseArray(lease: Lease | LeaseSet): readonly Lease[] {
+  return 'leases' in lease ? lease.leases : [lease];
+}

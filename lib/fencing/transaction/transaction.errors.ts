@@ -1,0 +1,56 @@
+// What a fenced SQL transaction reports about its end, with TypeORM and with a registered client.
+
+import { LockLostError, LockUsageError } from '../../core/contract/errors.js';
+import type { Lease } from '../../core/lease/lease.js';
+import type { LeaseSet } from '../../core/lease/lease-set.js';
+import { warn } from '../../core/util/warn.js';
+import type { DriverError } from '../../sql-common/diagnosis.js';
+
+/** The codes of sockets, of PostgreSQL, of MySQL and MariaDB, and of the drivers and Prisma. */
+const CLOSED_CODES = new Set([
+  ...['ECONNRESET', 'EPIPE'],
+  ...['25P03', '57P01', '08003', '08006'],
+  ...['1927', '4031', 'ER_CLIENT_INTERACTION_TIMEOUT'],
+  ...['PROTOCOL_CONNECTION_LOST', 'CONNECTION_CLOSED', 'P2028', '45009', '45013'],
+]);
+/** The errors of pg and mysql2 that have no code. */
+const CLOSED_MESSAGE = /Connection terminated|is not queryable|connection is in closed state/i;
+
+export function isClosedConnection({ code, errno, message }: DriverError): boolean {
+  return [code, errno].some((value) => CLOSED_CODES.has(String(value))) || CLOSED_MESSAGE.test(String(message));
+}
+
+/**
+ * The server closes the connection of a holder that is paused inside its transaction, so that holder's first sign of
+ * the lost lease is a driver error.
+ *
+ * @returns the error to throw in place of `cause`, or `undefined` if the lease is not lost
+ */
+export function toLostError(lease: Lease | LeaseSet, cause: unknown): LockLostError | undefined {
+  try {
+    lease.assertHeld();
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof LockLostError)) return undefined;
+    return new LockLostError(error.reason, { key: error.key, backend: error.backend, cause });
+  }
+}
+
+export function createEndedError(cause?: unknown): LockUsageError {
+  return new LockUsageError(
+    'The fenced transaction cannot commit. Its callback caught a database error that aborts the transaction, left a query ' +
+      'running that caused one, or tried to begin, commit or roll back. Await every query, let such errors propagate, and ' +
+      'throw an error to roll back.',
+    { cause },
+  );
+}
+
+export function createLateQueryError(): LockUsageError {
+  return new LockUsageError(
+    'A query was sent after its transaction had ended and the connection was released. Add `await` to every query in the transaction callback.',
+  );
+}
+
+export function warnAfterCommit(error: unknown): void {
+  warn('SQL', 'The database client failed after a fenced transaction had committed.', String(error));
+}
