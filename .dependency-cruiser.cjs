@@ -2,10 +2,12 @@
 // published types.
 
 const CORE = '^lib/core/';
-const FENCING = '^lib/fencing/(?!typeorm/|mongodb/)';
-/** The adapters for the application's database client. */
-const CLIENTS = '^lib/fencing/clients/';
-const FENCED_TRANSACTIONS = '^lib/fencing/typeorm/';
+/** Fencing, without the folders that import the types of a peer. */
+const FENCING = '^lib/fencing/(?!clients/(typeorm|mongodb)/)';
+const FENCING_CHECK = '^lib/fencing/check/';
+const FENCING_ENGINE = '^lib/fencing/transaction/';
+const FENCED_TRANSACTIONS = '^lib/fencing/clients/typeorm/';
+const MONGODB_FENCING = '^lib/fencing/clients/mongodb/';
 const NEST_LAYER = ['^lib/nest/', '^lib/[^/]+$'];
 /** The module that loads a backend for a URL. */
 const LOADER = '^lib/backends/backend\\.loader\\.ts$';
@@ -52,8 +54,14 @@ module.exports = {
       },
     ),
     allowOnly('sql-needs-only-core', '^lib/sql-common/', ['^lib/sql-common/', CORE], { pure: true }),
-    allowOnly('fencing-needs-no-driver', `${FENCING}(?!clients/)`, [FENCING, '^lib/sql-common/', CORE]),
-    allowOnly('clients-need-no-driver', CLIENTS, [FENCING, '^lib/(sql-common|fencing/mongodb)/', CORE]),
+    allowOnly('fencing-check-needs-only-core', FENCING_CHECK, [FENCING_CHECK, '^lib/sql-common/', CORE]),
+    allowOnly('fencing-engine-imports-no-client', FENCING_ENGINE, [
+      FENCING_ENGINE,
+      FENCING_CHECK,
+      '^lib/sql-common/',
+      CORE,
+    ]),
+    allowOnly('fencing-needs-no-driver', FENCING, [FENCING, MONGODB_FENCING, '^lib/sql-common/', CORE]),
     allowOnly('fenced-transactions-need-no-backend', FENCED_TRANSACTIONS, [
       '^lib/(fencing|sql-common)/',
       CORE,
@@ -100,14 +108,14 @@ module.exports = {
       CORE,
       ...npm('ioredis', 'pg', 'mysql2'),
     ]),
-    allowOnly('mongodb-fencing-needs-no-backend', '^lib/fencing/mongodb/', [
-      '^lib/fencing/(?!typeorm/)',
+    allowOnly('mongodb-fencing-needs-no-backend', MONGODB_FENCING, [
+      '^lib/fencing/(?!clients/typeorm/)',
       CORE,
       ...npm('mongodb'),
     ]),
     allowOnly('mongodb-needs-only-core-and-its-driver', '^lib/backends/mongodb/', [
       '^lib/backends/(compare-and-swap|mongodb)/',
-      '^lib/fencing/mongodb/',
+      MONGODB_FENCING,
       CORE,
       ...npm('mongodb'),
     ]),
@@ -117,7 +125,7 @@ module.exports = {
       ...npm('cassandra-driver'),
     ]),
     allowOnly('testing-needs-only-nest-peers', '^lib/testing/', [
-      '^lib/(?!backends/(?!memory/)|fencing/typeorm/)',
+      '^lib/(?!backends/(?!memory/)|fencing/clients/typeorm/)',
       ...NEST,
     ]),
     allowOnly('nest-layer-imports-no-driver', NEST_LAYER, [
@@ -126,7 +134,7 @@ module.exports = {
       // A backend that is configured by URL is loaded with `import()`. A rule below forbids static imports.
       '^lib/backends/',
       FENCED_TRANSACTIONS,
-      CLIENTS,
+      FENCING,
       ...NEST,
       NEST_LOCKS,
     ]),

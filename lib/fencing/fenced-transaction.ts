@@ -1,18 +1,19 @@
 import { LockUsageError } from '../core/contract/errors.js';
 import { assertKnownOptions } from '../core/contract/option-checks.js';
-import type { Lease } from '../core/lease/lease.js';
 import type { LeaseSet } from '../core/lease/lease-set.js';
+import type { Lease } from '../core/lease/lease.js';
 import type { Claim } from '../core/recipes/claims/claim.js';
-import { toTransactionLease } from './transaction/to-transaction-lease.js';
-import { encloses } from './transaction/transaction-scopes.js';
-import { clientScopes } from './transaction/current-transaction.js';
+import { adaptClient } from './clients/adapt-client.js';
 import { runOnMongoose } from './clients/mongodb/mongoose.client.js';
+import { clientScopes } from './transaction/current-transaction.js';
 import { runFenced } from './transaction/retry-loop.js';
+import { toTransactionLease } from './transaction/to-transaction-lease.js';
 import {
   type AnyTransactionClient,
   type FencedTransactionOptions,
   isTransactionClient,
 } from './transaction/transaction-client.js';
+import { encloses } from './transaction/transaction-scopes.js';
 
 type Work<Tx, T> = (tx: Tx) => Promise<T>;
 
@@ -69,6 +70,6 @@ export async function fencedTransaction<Tx, T>(
   }
   const runWork = (tx: Tx): Promise<T> => clientScopes.run(client.client, tx, () => work(tx), lease);
   return await ('query' in client
-    ? runFenced(client, lease, options, runWork)
+    ? runFenced(adaptClient(client), lease, options, runWork)
     : runOnMongoose(client, lease, options, runWork));
 }

@@ -11,14 +11,13 @@ export { currentTransaction, insideTransaction } from './transaction/current-tra
 export { fencedTransaction } from './fenced-transaction.js';
 export { mikroOrmTransactions } from './clients/mikro-orm/mikro-orm.client.js';
 export { mongooseTransactions } from './clients/mongodb/mongoose.client.js';
-export {
-  drizzleTransactions,
-  knexTransactions,
-  kyselyTransactions,
-  prismaTransactions,
-  sequelizeTransactions,
-} from './clients/orm.clients.js';
-export { mysql2Transactions, pgTransactions } from './clients/pools/pool.client.js';
+export { drizzleTransactions } from './clients/drizzle.client.js';
+export { knexTransactions } from './clients/knex.client.js';
+export { kyselyTransactions } from './clients/kysely/kysely.client.js';
+export { mysql2Transactions } from './clients/pools/mysql2.client.js';
+export { pgTransactions } from './clients/pools/pg.client.js';
+export { prismaTransactions } from './clients/prisma/prisma.client.js';
+export { sequelizeTransactions } from './clients/sequelize.client.js';
 export type {
   AnyTransactionClient,
   FencedTransactionOptions,

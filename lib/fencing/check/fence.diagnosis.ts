@@ -1,12 +1,12 @@
 import { isLockError, LockBackendError, type LockErrorContext } from '../../core/contract/errors.js';
+import { type Diagnosis, type DriverError, unwrapDriverError } from '../../sql-common/diagnosis.js';
 import type { SqlEngine } from '../../sql-common/engine.js';
-import { type Diagnosis, unwrapDriverError } from '../../sql-common/diagnosis.js';
 import { diagnoseMysql } from '../../sql-common/mysql.diagnosis.js';
 import { diagnosePostgres } from '../../sql-common/postgres.diagnosis.js';
 import { buildHiddenTableQuery, ROW_SECURITY_ADVICE, ROW_SECURITY_ERROR } from '../../sql-common/row-security.js';
 import { diagnoseSqlite } from '../../sql-common/sqlite.diagnosis.js';
-import { getRows } from './result-rows.js';
 import { DEFAULT_FENCE_TABLE, type FenceOptions, quoteFenceTable } from './fence.options.js';
+import { getRows } from './result-rows.js';
 
 const DIAGNOSES: Readonly<Record<SqlEngine, (error: unknown) => Diagnosis>> = {
   postgres: diagnosePostgres,
@@ -23,15 +23,15 @@ interface FenceTable extends Pick<FenceOptions, 'table' | 'schema'> {
 
 const ROW_SECURITY_MESSAGE = `Row-level security rejects writes to the fence table. ${ROW_SECURITY_ADVICE}`;
 
-/** Prisma has timed out while it waited for a connection. */
-const PRISMA_POOL_CODES = new Set<unknown>(['P2024', 'P2028']);
+/** A driver's error, as the adapter of a client has decoded it. */
+export interface ClientError extends DriverError {
+  /** Set for an error of the client itself, which the rules of the engines do not know. */
+  readonly diagnosis?: Diagnosis;
+}
 
 /** Classifies a database error from the fencing check. */
 export function diagnoseFenceError(engine: SqlEngine, error: unknown): Diagnosis {
-  if (!PRISMA_POOL_CODES.has(unwrapDriverError(error).code)) return DIAGNOSES[engine](error);
-  const message =
-    'Prisma could not get a connection in time. Check the database, the size of the pool, and for slow transactions.';
-  return { kind: 'connection', outcome: 'not-applied', message };
+  return (Object(error) as ClientError).diagnosis ?? DIAGNOSES[engine](error);
 }
 
 /** Wraps a database error from the fencing check in a `LockBackendError`. Returns any other error unchanged. */

@@ -1,8 +1,8 @@
 import { warn } from '../../core/util/warn.js';
-import { findDriverError, getFirstRow } from '../check/result-rows.js';
-import { warnAboutVersion } from '../clients/client.versions.js';
+import { getFirstRow } from '../check/result-rows.js';
+import type { AdaptedClient } from './client-adapter.js';
 import { createMysqlDialect, createPostgresDialect, createUnsupportedError, type Dialect } from './dialects.js';
-import { runInTransaction, type TransactionClient } from './transaction-client.js';
+import { runInTransaction } from './transaction-client.js';
 
 /** The function does not exist, is not supported, or the role may not call it. */
 const UNAVAILABLE_CODES = new Set<unknown>(['42883', '0A000', '42501']);
@@ -14,26 +14,27 @@ const dialects = new WeakMap<object, Dialect>();
  *
  * @throws LockUsageError if the server is not supported, or the client's queries run outside a transaction
  */
-export async function detectDialect<Tx>(client: TransactionClient<Tx>): Promise<Dialect> {
+export async function detectDialect<Tx>(adapted: AdaptedClient<Tx>): Promise<Dialect> {
+  const { client, adapter } = adapted;
   try {
-    const dialect = dialects.get(client.client) ?? (await queryDialect(client));
+    const dialect = dialects.get(client.client) ?? (await queryDialect(adapted));
     dialects.set(client.client, dialect);
     return dialect;
   } catch (error) {
-    const { code, message } = findDriverError(error);
+    const { code, message } = adapter.decodeError(error);
     // SQLite has no version().
     throw code === '25P01' || String(message).includes('no such function') ? createUnsupportedError(error) : error;
   }
 }
 
-async function queryDialect<Tx>(client: TransactionClient<Tx>): Promise<Dialect> {
+async function queryDialect<Tx>({ client, adapter }: AdaptedClient<Tx>): Promise<Dialect> {
   const progress = { isAskingForIds: false };
   try {
     return await runInTransaction(client, async (tx) => {
       const version = String(getFirstRow(await client.query(tx, 'SELECT version() AS version'))['version']);
       if (/^\d/.test(version)) return createMysqlDialect(version);
       if (!version.startsWith('PostgreSQL')) throw createUnsupportedError();
-      warnAboutVersion(client.client);
+      await adapter.inspect?.(client.client, tx as object);
       // Fails outside a transaction.
       await client.query(tx, 'SAVEPOINT nestjs_locked');
       progress.isAskingForIds = true;
@@ -42,11 +43,11 @@ async function queryDialect<Tx>(client: TransactionClient<Tx>): Promise<Dialect>
       return createPostgresDialect(true, !/emscripten|wasm/.test(version));
     });
   } catch (error) {
-    if (!progress.isAskingForIds || !UNAVAILABLE_CODES.has(findDriverError(error).code)) throw error;
+    if (!progress.isAskingForIds || !UNAVAILABLE_CODES.has(adapter.decodeError(error).code)) throw error;
     warn(
       'SQL',
-      'The database role cannot call txid_current() or txid_status(). This is unsafe with Prisma, a custom TransactionClient ' +
-        'or a commit hook: if a query that was not awaited fails, a fenced transaction can report success without a commit.',
+      'The database role cannot call txid_current() or txid_status(). This is unsafe with a commit hook, or a client that ' +
+        'hides its connection: if a query that was not awaited fails, a fenced transaction can report success without a commit.',
     );
     return createPostgresDialect(false);
   }

@@ -103,7 +103,7 @@ function createMysqlSession(version: string, timeoutMs: number): NonNullable<Sta
   return {
     apply: `SET ${settings.map(([name, value]) => `@nestjs_locked_${name} = @@SESSION.${name}, SESSION ${name} = ${value}`).join(', ')}`,
     // The client accepts queries until its own COMMIT or ROLLBACK. The chained transaction keeps them read-only until then.
-    // Restoring autocommit would end it, so that comes first. Prisma cannot send START TRANSACTION on MySQL.
+    // Restoring autocommit would end it, so that comes first. MySQL cannot prepare START TRANSACTION.
     restore: [`SET ${resets.slice(0, -1).join(', ')}`, 'ROLLBACK AND CHAIN', `SET ${resets.slice(-1).join()}`],
   };
 }

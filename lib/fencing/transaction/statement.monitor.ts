@@ -1,18 +1,11 @@
 import { isPromise } from 'node:util/types';
 import type { LockUsageError } from '../../core/contract/errors.js';
 import type { SqlEngine } from '../../sql-common/engine.js';
+import { clientScopes } from './current-transaction.js';
 import { intercept } from './intercept.js';
+import { hasMethods, type TransactionClient } from './transaction-client.js';
 import { commitsImplicitly, controlsTransaction, getSql } from './transaction-control.js';
 import { createEndedError, createLateQueryError } from './transaction.errors.js';
-import { clientScopes } from './current-transaction.js';
-import { NestedTransactions } from '../clients/prisma/nested.transactions.js';
-import { hasMethods, type TransactionClient } from './transaction-client.js';
-
-/** The member of a built-in client that connects its transactions to a monitor. Spreading the client keeps it. */
-export const WATCH = Symbol('watch');
-
-/** Connects the monitor to a transaction, and returns the object that the callback receives in place of `tx`. */
-export type Watch = (tx: object, monitor: StatementMonitor) => object | Promise<object>;
 
 /**
  * - `open`: the callback and the open checks run. Nobody may end the transaction.
@@ -30,26 +23,23 @@ export class StatementMonitor {
   hasCommitted: boolean | undefined;
   /** Resolves to {@link hasCommitted}. */
   readonly outcome: Promise<boolean>;
-  readonly nested = new NestedTransactions(() => this.refuse());
+  /** Whether the adapter has found the connection, so that every statement passes through the monitor. */
+  seesStatements = false;
+  /** Whether no statement has followed the last open check. */
+  endsWithCheck = false;
+  /** The object that the callback has received. */
+  callbackTx: unknown;
   #resolveOutcome!: (hasCommitted: boolean) => void;
   #phase: Phase = 'open';
-  #callbackTx: unknown;
-  #seesStatements = false;
   #openCheck: string | undefined;
-  #isLastStatementCheck = false;
   readonly #undoAtEnd: (() => void)[] = [];
   readonly #undoAtFinish: (() => void)[] = [];
 
   constructor(
-    readonly client: TransactionClient & { readonly [WATCH]?: Watch },
+    readonly client: TransactionClient,
     readonly engine: SqlEngine,
   ) {
     this.outcome = new Promise((resolve) => (this.#resolveOutcome = resolve));
-  }
-
-  /** Whether a statement has followed the last open check, or `undefined` if the client's statements cannot be seen. */
-  get hasUncheckedStatement(): boolean | undefined {
-    return this.#seesStatements ? !this.#isLastStatementCheck : undefined;
   }
 
   get isOpen(): boolean {
@@ -58,17 +48,12 @@ export class StatementMonitor {
 
   /** Whether the calling code is the callback, or a task that it has started, and not the client or the library. */
   get isCallback(): boolean {
-    return this.isOpen || clientScopes.find(({ tx }) => tx === this.#callbackTx) !== undefined;
+    return this.isOpen || clientScopes.find(({ tx }) => tx === this.callbackTx) !== undefined;
   }
 
   /** Whether the connection may already belong to another call. */
   get isLate(): boolean {
     return this.#phase === 'ended';
-  }
-
-  /** Returns the object that the callback receives. */
-  async watch<Tx>(tx: Tx): Promise<Tx> {
-    return (this.#callbackTx = (await this.client[WATCH]?.(tx as object, this)) ?? tx) as Tx;
   }
 
   /**
@@ -77,7 +62,7 @@ export class StatementMonitor {
    */
   watchConnection(connection: unknown, ...names: [string, ...string[]]): void {
     if (!hasMethods(connection, names[0])) return;
-    this.#seesStatements = true;
+    this.seesStatements = true;
     for (const name of names) {
       const undo = intercept(connection as object, name, (args, send) =>
         this.#send(getSql(args[0]), () => send(...args)),
@@ -88,7 +73,7 @@ export class StatementMonitor {
 
   /**
    * Makes `tx.commit()` and `tx.rollback()` throw in the callback. They would skip the last check of the lease, and
-   * release the connection before its session is restored. Sequelize calls `rollback()` itself after a deadlock.
+   * release the connection before its session is restored. A client may call `rollback()` itself after a deadlock.
    */
   refuseManualEnd(tx: unknown): void {
     if (!hasMethods(tx, 'commit', 'rollback')) return;
@@ -141,7 +126,7 @@ export class StatementMonitor {
     if (refusal) throw refusal;
     if (isCallback || !controlsTransaction(sql, this.engine)) {
       // A client may add a comment to the open check.
-      this.#isLastStatementCheck = this.#openCheck !== undefined && sql.includes(this.#openCheck);
+      this.endsWithCheck = this.#openCheck !== undefined && sql.includes(this.#openCheck);
       return send();
     }
     if (this.#phase === 'handed back') this.#end();
@@ -150,7 +135,7 @@ export class StatementMonitor {
     return reply;
   }
 
-  /** The reply of pg to a COMMIT says `ROLLBACK` if the transaction was aborted. */
+  /** PostgreSQL's reply to a COMMIT says `ROLLBACK` if the transaction was aborted. */
   async #readCommandTag(reply: Promise<unknown>): Promise<void> {
     const [result] = await Promise.allSettled([reply]);
     const command: unknown =

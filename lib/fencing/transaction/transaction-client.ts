@@ -89,20 +89,3 @@ export async function runInTransaction<Tx, T>(client: TransactionClient<Tx>, wor
   if (outcome) return await outcome;
   throw new LockUsageError('The `transaction` method of a TransactionClient must call its callback, and wait for it.');
 }
-
-/**
- * The `transaction` methods of the built-in clients whose `client` also works as a `tx`, on the same database. An
- * application that replaces the method may choose another database.
- */
-export const directlyQueried = new WeakSet<object>();
-
-/** The member of a built-in client that is called once the outcome of a fenced transaction is known. */
-export const FINISH = Symbol('finish');
-
-export type Finish = (tx: object, hasCommitted: boolean) => void;
-
-/** Runs one statement outside the caller's transaction. */
-export async function queryOutside<Tx>(client: TransactionClient<Tx>, sql: string): Promise<unknown> {
-  if (directlyQueried.has(Reflect.get(client, 'transaction'))) return await client.query(client.client as Tx, sql);
-  return await runInTransaction(client, async (tx) => await client.query(tx, sql));
-}

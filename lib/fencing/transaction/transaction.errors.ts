@@ -1,4 +1,4 @@
-// What a fenced SQL transaction reports about its end, with TypeORM and with a registered client.
+// What a fenced SQL transaction reports about its end.
 
 import { LockLostError, LockUsageError } from '../../core/contract/errors.js';
 import type { Lease } from '../../core/lease/lease.js';
@@ -6,14 +6,14 @@ import type { LeaseSet } from '../../core/lease/lease-set.js';
 import { warn } from '../../core/util/warn.js';
 import type { DriverError } from '../../sql-common/diagnosis.js';
 
-/** The codes of sockets, of PostgreSQL, of MySQL and MariaDB, and of the drivers and Prisma. */
+/** The codes of sockets, of PostgreSQL, of MySQL and MariaDB, and of the drivers. */
 const CLOSED_CODES = new Set([
   ...['ECONNRESET', 'EPIPE'],
   ...['25P03', '57P01', '08003', '08006'],
   ...['1927', '4031', 'ER_CLIENT_INTERACTION_TIMEOUT'],
-  ...['PROTOCOL_CONNECTION_LOST', 'CONNECTION_CLOSED', 'P2028', '45009', '45013'],
+  ...['PROTOCOL_CONNECTION_LOST', 'CONNECTION_CLOSED', '45009', '45013'],
 ]);
-/** The errors of pg and mysql2 that have no code. */
+/** Some errors of the drivers have no code. */
 const CLOSED_MESSAGE = /Connection terminated|is not queryable|connection is in closed state/i;
 
 export function isClosedConnection({ code, errno, message }: DriverError): boolean {

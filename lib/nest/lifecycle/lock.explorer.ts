@@ -58,7 +58,7 @@ export class LockExplorer implements OnModuleInit {
     const isUnambiguous = new Set(services.map(({ instance }) => getDefaultLocker(instance))).size === 1;
     const graphqlOptions: unknown = wrappers.find(({ token }) => token === GRAPHQL_OPTIONS)?.instance;
     const warnings = new StartupWarnings();
-    this.transactions.detector.discover(wrappers.map(({ instance }): unknown => instance));
+    this.transactions.discover(wrappers.map(({ instance }): unknown => instance));
     for (const { instance } of wrappers) {
       const target: unknown = instance;
       if (typeof target !== 'object' || target === null) continue;

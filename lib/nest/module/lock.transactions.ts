@@ -6,14 +6,17 @@ import { parseBoolean } from '../../core/contract/option-checks.js';
 import { getTick } from '../../core/recipes/once/current-tick.js';
 import { ignoreErrors } from '../../core/util/ignore-errors.js';
 import { withTimeout } from '../../core/util/watchdog.js';
-import { clientScopes } from '../../fencing/transaction/current-transaction.js';
-import { fencedTransaction } from '../../fencing/fenced-transaction.js';
+import { adaptClient } from '../../fencing/clients/adapt-client.js';
 import {
   isMikroOrmManager,
   type RequestManager,
   runWithManager,
 } from '../../fencing/clients/mikro-orm/mikro-orm.request.js';
-import { findFenceTableProblem } from '../../fencing/transaction/retry-loop.js';
+import { trackTransactions } from '../../fencing/clients/providers.js';
+import { fencedTransaction } from '../../fencing/fenced-transaction.js';
+import { getHooks } from '../../fencing/transaction/client-adapter.js';
+import { clientScopes } from '../../fencing/transaction/current-transaction.js';
+import { findFenceTableProblem } from '../../fencing/transaction/startup-check.js';
 import { type AnyTransactionClient, isTransactionClient } from '../../fencing/transaction/transaction-client.js';
 import type { LeaseOrSet } from '../invocation/lock.rule.js';
 import type { LockModuleOptions } from './lock.options.js';
@@ -62,9 +65,16 @@ export class ApplicationTransactionRunner implements TransactionRunner, OnApplic
       if (em) this.#mikroOrmManagers.set(name, em);
       this.#sources.set(name, {
         run: (held, tick, callback) => fencedTransaction(client, held, { tick }, callback),
-        findProblem: async () => ('query' in client ? await findFenceTableProblem(client) : undefined),
+        findProblem: async () => ('query' in client ? await findFenceTableProblem(adaptClient(client)) : undefined),
       });
     }
+  }
+
+  /** Prepares the database clients among the application's providers, and watches them for open transactions. */
+  discover(providers: readonly unknown[]): void {
+    // Some providers, such as the proxies of nestjs-cls, throw when they are used outside a request.
+    for (const provider of providers) ignoreErrors(() => trackTransactions(provider));
+    this.detector.discover(providers);
   }
 
   async run(dataSource: string, held: LeaseOrSet, callback: () => unknown, instance?: unknown): Promise<unknown> {
@@ -97,7 +107,7 @@ export class ApplicationTransactionRunner implements TransactionRunner, OnApplic
 
   #checkTransactionHost(): void {
     const usedBy = [...this.#methods.values()].flatMap((methods) => [...methods]).join(', ');
-    const isRegistered = parseClients(this.options.transactions).some(([, client]) => 'txHost' in client);
+    const isRegistered = parseClients(this.options.transactions).some(([, client]) => getHooks(client).usesHost);
     if (usedBy === '' || isRegistered || !this.detector.hasTransactionHost) return;
     new Logger('nestjs-locked').warn(
       `In ${usedBy}, queries on \`txHost.tx\` and in @Transactional() methods are neither fenced nor rolled back. Set the ` +

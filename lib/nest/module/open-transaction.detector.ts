@@ -1,17 +1,7 @@
 import { Logger } from '@nestjs/common';
-import { isObject } from '../../core/util/is-object.js';
 import { ignoreErrors } from '../../core/util/ignore-errors.js';
-import { separateTransactions } from '../../fencing/clients/nestjs-cls/cls.host.js';
-import { isInMikroOrmTransaction } from '../../fencing/clients/mikro-orm/mikro-orm.client.js';
-import { mongooseTransactions } from '../../fencing/clients/mongodb/mongoose.client.js';
-import { hasMethods, type Methods } from '../../fencing/transaction/transaction-client.js';
-
-interface Manager {
-  readonly queryRunner?: { readonly isTransactionActive?: boolean };
-}
-
-/** Returns whether the current async context is inside a transaction. */
-type TransactionProbe = () => boolean;
+import { isTransactionHost } from '../../fencing/clients/nestjs-cls/cls.host.js';
+import { findTransactionProbe, type TransactionProbe } from '../../fencing/clients/providers.js';
 
 /**
  * Detects locks that are acquired inside a transaction. Such a lock is released before the transaction commits, so the
@@ -28,7 +18,7 @@ export class OpenTransactionDetector {
   discover(candidates: Iterable<unknown>): void {
     for (const candidate of new Set(candidates)) {
       // Some providers, such as the proxies of nestjs-cls, throw when they are used or probed outside a request.
-      const probe = ignoreErrors(() => createProbe(candidate));
+      const probe = ignoreErrors(() => findTransactionProbe(candidate));
       if (probe) this.addProbe(probe);
       if (probe && isTransactionHost(candidate)) this.hasTransactionHost = true;
     }
@@ -53,30 +43,4 @@ export class OpenTransactionDetector {
         'will not see the writes. Put @Locked above @Transactional, or start the transaction inside the locked method.',
     );
   }
-}
-
-function createProbe(candidate: unknown): TransactionProbe | undefined {
-  const { manager, createQueryRunner, base } = Object(candidate) as {
-    readonly [name: string]: unknown;
-  };
-  // A TypeORM DataSource. Inside a transaction, typeorm-transactional replaces its `manager`.
-  if (typeof createQueryRunner === 'function' && isObject(manager)) {
-    return () => (candidate as { readonly manager: Manager }).manager.queryRunner?.isTransactionActive === true;
-  }
-  // The TransactionHost of nestjs-cls, for any database.
-  if (isTransactionHost(candidate)) {
-    separateTransactions(candidate as object);
-    return () => (candidate as Methods<'isTransactionActive', unknown>).isTransactionActive() === true;
-  }
-  if (hasMethods(candidate, 'transactional', 'getTransactionContext')) return () => isInMikroOrmTransaction(candidate);
-  // A Mongoose connection. Unlike a mock, whose methods must not be wrapped, it knows the version of Mongoose.
-  if (hasMethods(candidate, 'asPromise') && isObject(base) && typeof Reflect.get(base, 'version') === 'string') {
-    const client = mongooseTransactions(candidate as never);
-    return () => client.isInTransaction();
-  }
-  return undefined;
-}
-
-function isTransactionHost(candidate: unknown): boolean {
-  return hasMethods(candidate, 'isTransactionActive', 'withTransaction');
 }

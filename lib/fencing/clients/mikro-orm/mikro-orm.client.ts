@@ -1,11 +1,19 @@
-import { warnAfterCommit } from '../../transaction/transaction.errors.js';
+import { type WatchedTransaction, withHooks } from '../../transaction/client-adapter.js';
 import { createView, intercept } from '../../transaction/intercept.js';
+import type { StatementMonitor } from '../../transaction/statement.monitor.js';
+import {
+  asClient,
+  hasMethods,
+  type Methods,
+  type TransactionClient,
+  type TransactionOf,
+  type WithMethods,
+} from '../../transaction/transaction-client.js';
+import { warnAfterCommit } from '../../transaction/transaction.errors.js';
+import { watchKnex } from '../knex.client.js';
 import { refuseLateQueries, releaseAfterFailedRollback } from '../kysely/controlled-transaction.js';
+import { watchKysely } from '../kysely/kysely.client.js';
 import { type Cleanup, findRequest, type RequestManager } from './mikro-orm.request.js';
-import { watchKnex, watchKysely } from '../orm.watchers.js';
-import { type StatementMonitor, WATCH, type Watch } from '../../transaction/statement.monitor.js';
-import { asClient, FINISH, type Finish, hasMethods, type Methods } from '../../transaction/transaction-client.js';
-import type { TransactionClient, TransactionOf, WithMethods } from '../../transaction/transaction-client.js';
 
 /** A transaction or savepoint. It comes from Knex in MikroORM 6, and from Kysely in 7. */
 interface Context {
@@ -17,9 +25,8 @@ interface Context {
 
 type Manager = Methods<'getTransactionContext', Context | undefined> & Methods<'getEventManager', object>;
 
-/** For the manager of each transaction: how to connect it to its request, and what to do when it has ended. */
+/** For the manager of each transaction: how to connect it to its request. */
 const connectors = new WeakMap<object, (tx: RequestManager) => Cleanup[]>();
-const cleanups = new WeakMap<object, Cleanup[]>();
 
 /**
  * Connects fenced transactions to the `EntityManager` of MikroORM. Each starts with the filters of the request's manager
@@ -30,14 +37,14 @@ export function mikroOrmTransactions<Client extends WithMethods<'transactional'>
 ): TransactionClient<TransactionOf<Client>> {
   const expected = 'the EntityManager of an SQL driver of MikroORM';
   const client = asClient(em, expected, 'fork', 'execute');
-  return {
+  const transactions: TransactionClient<TransactionOf<Client>> = {
     client,
     transaction: (work) => runTransaction(em as object as RequestManager, work as (tx: object) => Promise<unknown>),
     query: (tx, sql) => (tx as Methods<'execute'>).execute(sql),
     flush: (tx) => (tx as Methods<'flush'>).flush(),
     isInTransaction: (except) => isInMikroOrmTransaction(em) && getRoot(em) !== getRoot(except),
-    ...{ [WATCH]: watchMikroOrm, [FINISH]: finish },
   };
+  return withHooks(transactions, { watch: watchMikroOrm });
 }
 
 async function runTransaction(em: RequestManager, work: (tx: object) => Promise<unknown>): Promise<unknown> {
@@ -57,11 +64,6 @@ async function runTransaction(em: RequestManager, work: (tx: object) => Promise<
   }
 }
 
-const finish: Finish = (tx, hasCommitted) => {
-  for (const cleanUp of cleanups.get(tx)?.splice(0) ?? []) cleanUp(hasCommitted);
-  connectors.delete(tx);
-};
-
 export function isInMikroOrmTransaction(em: unknown): boolean {
   const context = (em as Manager).getTransactionContext();
   // Tasks that a transaction did not await keep its context.
@@ -76,15 +78,13 @@ function getRoot(em: unknown): Context | undefined {
   return context;
 }
 
-const watchMikroOrm: Watch = async (tx, monitor) => {
+async function watchMikroOrm(tx: object, monitor: StatementMonitor): Promise<WatchedTransaction> {
   const root = getRoot(tx);
-  if (!root) return tx;
+  if (!root) return {};
   const isKysely = hasMethods(root, 'getExecutor');
   if (isKysely) refuseLateQueries(root);
   monitor.refuseManualEnd(root);
   await (isKysely ? watchKysely : watchKnex)(root, monitor);
-  const undos: Cleanup[] = [];
-  cleanups.set(tx, undos);
   refuseManualControl(tx as Manager, root, monitor);
   // A hook that throws would fail a call that has committed. The transaction has its own copy of the event manager.
   const undo = intercept((tx as Manager).getEventManager(), 'dispatchEvent', (args, dispatch) =>
@@ -93,9 +93,14 @@ const watchMikroOrm: Watch = async (tx, monitor) => {
       : dispatch(...args),
   );
   // An application that has replaced the client's `transaction` method has no connector.
-  undos.push(undo, ...(connectors.get(tx)?.(tx as RequestManager) ?? []));
-  return tx;
-};
+  const cleanups: Cleanup[] = [undo, ...(connectors.get(tx)?.(tx as RequestManager) ?? [])];
+  connectors.delete(tx);
+  return {
+    finish(hasCommitted) {
+      for (const cleanUp of cleanups.splice(0)) cleanUp(hasCommitted);
+    },
+  };
+}
 
 /**
  * `begin()` would move the manager to a second transaction, and `commit()` and `rollback()` would leave it without one.

@@ -1,16 +1,19 @@
-import type { Lease } from '../../../core/lease/lease.js';
 import type { LeaseSet } from '../../../core/lease/lease-set.js';
-import { assertNotAborted } from './aborted-transaction.js';
-import type { MongooseConnection } from './database.js';
-import { fencedTransaction } from './fenced.transaction.js';
-import { isInherited, TransactionScopes } from '../../transaction/transaction-scopes.js';
+import type { Lease } from '../../../core/lease/lease.js';
+import { getFields } from '../../check/result-rows.js';
 import {
   asClient,
   type FencedTransactionOptions,
+  hasMethods,
+  type Methods,
   type MongooseTransactionClient,
   type TransactionOf,
   type WithMethods,
 } from '../../transaction/transaction-client.js';
+import { isInherited, TransactionScopes } from '../../transaction/transaction-scopes.js';
+import { assertNotAborted } from './aborted-transaction.js';
+import type { MongooseConnection } from './database.js';
+import { fencedTransaction } from './fenced.transaction.js';
 
 type Work = (session: unknown) => Promise<unknown>;
 
@@ -25,19 +28,33 @@ export function mongooseTransactions<Client extends WithMethods<'transaction' | 
   connection: Client,
 ): MongooseTransactionClient<TransactionOf<Client>> {
   const target = asClient(connection, 'a Mongoose connection', 'transaction', 'asPromise');
-  if (!wrapped.has(connection)) {
-    wrapped.add(connection);
-    const transaction = target.transaction.bind(target);
-    target.transaction = (work, options) =>
-      transaction((session: unknown) => scopes.run(connection, session, () => (work as Work)(session)), options);
-  }
+  trackMongooseTransactions(target);
   return {
     client: connection,
     transaction: (work, options) => target.transaction(work, options),
-    isInTransaction: (except) =>
-      scopes.findOpen((scope) => scope.client === connection && scope.tx !== except && !isInherited(scope)) !==
-      undefined,
+    isInTransaction: (except) => isInMongooseTransaction(connection, except),
   };
+}
+
+/** Unlike a mock, whose methods must not be wrapped, a real connection knows the version of Mongoose. */
+export function isMongooseConnection(candidate: unknown): candidate is Methods<'transaction'> {
+  const { version } = getFields(getFields(candidate)['base']);
+  return hasMethods(candidate, 'asPromise', 'transaction') && typeof version === 'string';
+}
+
+/** Wraps `connection.transaction()`, once, so that {@link isInMongooseTransaction} sees its transactions. */
+export function trackMongooseTransactions(connection: Methods<'transaction'>): void {
+  if (wrapped.has(connection)) return;
+  wrapped.add(connection);
+  const transaction = connection.transaction.bind(connection);
+  connection.transaction = (work, options) =>
+    transaction((session: unknown) => scopes.run(connection, session, () => (work as Work)(session)), options);
+}
+
+export function isInMongooseTransaction(connection: object, except?: unknown): boolean {
+  return (
+    scopes.findOpen((scope) => scope.client === connection && scope.tx !== except && !isInherited(scope)) !== undefined
+  );
 }
 
 export async function runOnMongoose<Tx, T>(

@@ -1,14 +1,15 @@
 import { LockOptionsError } from '../../../core/contract/errors.js';
-import { separateTransactions, transactionViews } from './cls.host.js';
-import { drizzleTransactions, knexTransactions, PRISMA_OPTIONS, prismaTransactions } from '../orm.clients.js';
-import { WATCH, type Watch } from '../../transaction/statement.monitor.js';
+import { type ClientAdapter, getHooks, withHooks } from '../../transaction/client-adapter.js';
 import {
   type AnyTransactionClient,
   asClient,
-  directlyQueried,
   hasMethods,
   type WithMethods,
 } from '../../transaction/transaction-client.js';
+import { drizzleTransactions } from '../drizzle.client.js';
+import { knexTransactions } from '../knex.client.js';
+import { PRISMA_OPTIONS, prismaTransactions } from '../prisma/prisma.client.js';
+import { separateTransactions, transactionViews } from './cls.host.js';
 
 /**
  * Connects fenced transactions to the `TransactionHost` of `@nestjs-cls/transactional`. `txHost.tx` and nested
@@ -29,25 +30,16 @@ export function clsTransactions<Tx>(
   // An event handler inherits its publisher's `tx`, which the default propagation would join.
   const transaction = (work: (tx: NonNullable<Tx>) => Promise<unknown>, options: object = defaults) =>
     host.withTransaction('REQUIRES_NEW', options, () => work(txHost.tx as NonNullable<Tx>));
-  if (directlyQueried.has(Reflect.get(base, 'transaction'))) directlyQueried.add(transaction);
-  const { [WATCH]: watch } = base as { [WATCH]?: Watch };
-  return {
-    ...base,
-    ...{ txHost }, // LockModule warns if the application has a host that no client uses.
-    ...(watch && { [WATCH]: watchForHost(watch) }),
-    transaction,
-    isInTransaction: (except?: unknown) =>
-      (txHost.isTransactionActive() === true && txHost.tx !== except) || base.isInTransaction?.(except) === true,
+  const isInTransaction = (except?: unknown): boolean =>
+    (txHost.isTransactionActive() === true && txHost.tx !== except) || base.isInTransaction?.(except) === true;
+  const hooks = getHooks(base);
+  // Makes `txHost.tx` return the same object as `currentTransaction()`.
+  const watch: ClientAdapter['watch'] = async (tx, monitor) => {
+    const watched = (await hooks.watch?.(tx, monitor)) ?? {};
+    if (watched.view) transactionViews.set(tx, watched.view);
+    return watched;
   };
-}
-
-/** Makes `txHost.tx` return the same object as `currentTransaction()`. */
-function watchForHost(watch: Watch): Watch {
-  return async (tx, monitor) => {
-    const view = await watch(tx, monitor);
-    transactionViews.set(tx, view);
-    return view;
-  };
+  return withHooks({ ...base, transaction, isInTransaction }, { ...hooks, watch, usesHost: true });
 }
 
 /** Outside a transaction, `txHost.tx` is the application's client. */

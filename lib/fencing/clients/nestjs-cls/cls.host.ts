@@ -29,6 +29,10 @@ const origins = new WeakMap<object, Origin>();
 /** The objects that `txHost.tx` returns in place of some fenced transactions. */
 export const transactionViews = new WeakMap<object, object>();
 
+export function isTransactionHost(candidate: unknown): candidate is Host {
+  return hasMethods(candidate, 'isTransactionActive', 'withTransaction');
+}
+
 export function separateTransactions(txHost: object): void {
   const prototype = Object(Object.getPrototypeOf(txHost)) as object;
   // A mock has no such prototype.
@@ -49,19 +53,29 @@ export function separateTransactions(txHost: object): void {
     };
     return withTransaction(...args.map((arg) => (typeof arg === 'function' ? new Proxy(arg as Work, { apply }) : arg)));
   };
+  /** Outside a transaction, `tx` is the application's client. `withoutTransaction()` calls its callback synchronously. */
+  const getClient = (): unknown => {
+    let client: unknown;
+    void host.withoutTransaction(() => {
+      client = getTx();
+      return Promise.resolve();
+    });
+    return client;
+  };
   Object.defineProperty(host, 'tx', {
     configurable: true,
     get(): unknown {
       const tx = getActive();
-      // Like `currentTransaction()`, this gives an open transaction to any caller that has not started its own.
-      if (tx && (isVisible(tx) || origins.get(tx)?.state === 'open')) return transactionViews.get(tx) ?? tx;
+      if (tx && isUsable(tx)) return transactionViews.get(tx) ?? tx;
       warnIfRolledBack();
-      let client = getTx();
-      // The callback runs synchronously.
-      if (tx) void host.withoutTransaction(() => Promise.resolve((client = getTx())).then(() => undefined));
-      return client;
+      return tx ? getClient() : getTx();
     },
   });
+}
+
+/** Like `currentTransaction()`, `txHost.tx` gives an open transaction to any caller that has not started its own. */
+function isUsable(tx: object): boolean {
+  return isVisible(tx) || origins.get(tx)?.state === 'open';
 }
 
 function recordOrigin(tx: object, savepointOf: object | undefined, work: Work): unknown {

@@ -15,6 +15,7 @@ import { hasMethods, type Methods, runInTransaction } from '../../transaction/tr
 type Name = string | symbol;
 type Run = (args: unknown[]) => Promise<unknown>;
 
+const SEND = new Set<Name>(['query', 'execute', 'prepare']);
 /** mysql2's methods that end the transaction. */
 const CONTROL = new Set<Name>(['beginTransaction', 'commit', 'rollback', 'changeUser', 'reset']);
 /** These would free the connection while its transaction is open. */
@@ -44,19 +45,25 @@ export function createConnectionView(connection: object, monitor: StatementMonit
     return monitor.isLate ? (args) => runLate(name, args) : undefined;
   };
 
-  const wrap = (target: object, reply: typeof replyAsPg): object =>
-    createView(target, (name, method) => {
+  const release = (method: Method, args: unknown[]): unknown => {
+    if (!isClient()) return Promise.resolve();
+    isReleased = true;
+    return method(...args);
+  };
+
+  const wrap = (target: object, reply: typeof replyAsPg): object => {
+    const send = (name: Name, method: Method, args: unknown[]): unknown => {
+      const run = divert(name, args);
+      if (run) return reply(args, run);
+      return name === 'prepare' && target === connection ? prepare(method, args[0]) : method(...args);
+    };
+    return createView(target, (name, method) => {
+      if (SEND.has(name) || CONTROL.has(name)) return (...args) => send(name, method, args);
+      if (RELEASE.has(name)) return (...args) => release(method, args);
       if (DISRUPT.has(name)) return (...args) => (monitor.isOpen ? method(...args) : undefined);
-      if (RELEASE.has(name))
-        return (...args) => (isClient() ? ((isReleased = true), method(...args)) : Promise.resolve());
-      if (name === 'promise') return () => view;
-      if (name !== 'query' && name !== 'execute' && name !== 'prepare' && !CONTROL.has(name)) return undefined;
-      return (...args) => {
-        const run = divert(name, args);
-        if (run) return reply(args, run);
-        return name === 'prepare' && target === connection ? prepare(method, args[0]) : method(...args);
-      };
+      return name === 'promise' ? () => view : undefined;
     });
+  };
   // mysql2 caches the statement, so `execute` reuses it.
   const prepare = async (method: Method, sql: unknown): Promise<unknown> => {
     const execute = (values: unknown): unknown => (view as Methods<'execute'>).execute(sql, values);

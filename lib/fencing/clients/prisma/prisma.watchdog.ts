@@ -13,7 +13,7 @@ const MAX_NESTING = 100;
 
 type Transaction = Methods<'_createPrismaPromise'> & { readonly _engine: Methods<'transaction'> };
 
-export function isPrismaTransaction(tx: unknown): tx is Transaction {
+function isPrismaTransaction(tx: unknown): tx is Transaction {
   return hasMethods(tx, '$queryRawUnsafe', '_createPrismaPromise');
 }
 
@@ -21,9 +21,14 @@ export function isPrismaTransaction(tx: unknown): tx is Transaction {
  * Returns the connection to the pool once it is closed. The callback keeps running, and its further queries fail.
  *
  * @param isClosed Sends a query. That restarts the server's idle timeout, so it is called less often than that expires.
- * @returns a function that stops the watchdog
+ * @returns a function that stops the watchdog, or `undefined` if `tx` does not come from Prisma
  */
-export function releaseWhenClosed(tx: Transaction, timeoutMs: number, isClosed: () => Promise<boolean>): () => void {
+export function startPrismaWatchdog(
+  tx: object,
+  timeoutMs: number,
+  isClosed: () => Promise<boolean>,
+): (() => void) | undefined {
+  if (!isPrismaTransaction(tx)) return undefined;
   // MySQL and MariaDB round the timeout up to whole seconds.
   const intervalMs = Math.ceil(timeoutMs / 1000) * 1000 + MARGIN_MS;
   let cancel: (() => void) | undefined;

@@ -54,7 +54,6 @@ async function openRegistered(name, url, poolSize) {
   const opened = await openClient(isCustom ? 'Knex' : name, url, poolSize);
   const { client, transaction, query } = opened.transactions;
   const transactions = isCustom ? { client, transaction, query } : opened.transactions;
-  const { txHost } = transactions;
   // Each method is called on the transaction, or on the injected EntityManager of MikroORM.
   const targets = name.startsWith('MikroORM') ? [(tx) => tx, () => client] : [(tx) => tx];
   const methods = ['begin', 'beginTransaction', 'commit', 'rollback', 'release'];

@@ -14,6 +14,7 @@ export async function importFrom(folder, name) {
 /**
  * @typedef {object} OpenClient
  * @property {import('nestjs-locked/fencing').TransactionClient<object>} transactions
+ * @property {object} [txHost] The TransactionHost, with nestjs-cls.
  * @property {(id: number) => Promise<number>} read Reads a balance in the current transaction.
  * @property {(id: number, balance: number) => Promise<unknown>} write
  * @property {() => Promise<unknown>} close
@@ -121,6 +122,7 @@ async function openDrizzle(url, size, { usesCls = false, usesPostgresJs = false 
   const host = usesCls && (await createHost(db, new TransactionalAdapterDrizzleOrm({ drizzleInstanceToken: 'db' })));
   const tx = () => (host ? host.tx : currentTransaction(db));
   return {
+    txHost: host || undefined,
     transactions: host ? fencing.clsTransactions(host) : fencing.drizzleTransactions(db),
     read: async (id) => (await tx().select().from(accounts).where(eq(accounts.id, id)))[0].balance,
     write: async (id, balance) => await tx().update(accounts).set({ balance }).where(eq(accounts.id, id)),
@@ -135,6 +137,7 @@ async function openPrisma(url, size, { usesCls = false, folder = 'prisma', open 
     usesCls && (await createHost(prisma, new tools.TransactionalAdapterPrisma({ prismaInjectionToken: 'db' })));
   const account = () => (host ? host.tx : currentTransaction(prisma)).account;
   return {
+    txHost: host || undefined,
     transactions: host ? fencing.clsTransactions(host) : fencing.prismaTransactions(prisma),
     read: async (id) => (await account().findUniqueOrThrow({ where: { id } })).balance,
     write: async (id, balance) => await account().update({ where: { id }, data: { balance } }),

@@ -3,7 +3,8 @@ import { Locker } from 'nestjs-locked/core';
 import { fencedTransaction } from 'nestjs-locked/fencing';
 import { lockTableDdl, markTableDdl, postgres } from 'nestjs-locked/postgres';
 import * as typeorm from 'nestjs-locked/typeorm';
-import { findFenceTableProblem } from '../../../../lib/fencing/transaction/retry-loop.js';
+import { findFenceTableProblem } from '../../../../lib/fencing/transaction/startup-check.js';
+import { adaptClient } from '../../../../lib/fencing/clients/adapt-client.js';
 import { findFenceTableProblem as findTypeOrmProblem } from '../../../../lib/fencing/clients/typeorm/fence-table.check.js';
 import { captureWarnings } from '../../../support/capture-warnings.js';
 import { createLocker } from '../fencing.fixture.js';
@@ -68,7 +69,7 @@ describe('row-level security', () => {
 
   it('is named in the error of the fencing check, and at startup', async () => {
     await expect(run()).rejects.toThrow(ADVICE);
-    expect(await findFenceTableProblem(client.transactions)).toMatch(ADVICE);
+    expect(await findFenceTableProblem(adaptClient(client.transactions))).toMatch(ADVICE);
   });
 
   it('is named in the errors of the backend, which warns that it hides rows', async () => {
@@ -85,7 +86,7 @@ describe('row-level security', () => {
     await createPolicies(role === 'PUBLIC' ? role : new URL(bank.url).username);
     await locker.using('key', () => locker.getClaim('other'));
     expect(await run()).toBe(100);
-    expect(await findFenceTableProblem(client.transactions)).toBeUndefined();
+    expect(await findFenceTableProblem(adaptClient(client.transactions))).toBeUndefined();
     expect(warnings).toEqual([]);
   });
 });

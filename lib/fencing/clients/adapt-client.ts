@@ -1,0 +1,28 @@
+// A hand-written client may wrap any library, so every client gets the hooks that recognise their library by themselves.
+
+import type { ClientError } from '../check/fence.diagnosis.js';
+import { getFields } from '../check/result-rows.js';
+import { type AdaptedClient, getHooks } from '../transaction/client-adapter.js';
+import type { TransactionClient } from '../transaction/transaction-client.js';
+import { inspectMikroOrm } from './mikro-orm/mikro-orm.inspection.js';
+import { warnAboutPostgresJs3 } from './postgres-js.js';
+import { decodePrismaError } from './prisma/prisma.errors.js';
+import { inspectPrisma } from './prisma/prisma.inspection.js';
+import { startPrismaWatchdog } from './prisma/prisma.watchdog.js';
+
+export function adaptClient<Tx>(client: TransactionClient<Tx>): AdaptedClient<Tx> {
+  return { client, adapter: { decodeError, inspect, startWatchdog: startPrismaWatchdog, ...getHooks(client) } };
+}
+
+/** Sequelize has the driver's error in `original`. Drizzle has it in `cause`, next to `query`. */
+function decodeError(error: unknown, { trustsCause } = { trustsCause: true }): ClientError {
+  const { original, cause, query } = getFields(error);
+  const inner = original ?? (trustsCause || query !== undefined ? cause : undefined) ?? error;
+  return decodePrismaError(error) ?? decodePrismaError(inner) ?? getFields(inner);
+}
+
+function inspect(client: object): void {
+  warnAboutPostgresJs3(client);
+  inspectPrisma(client);
+  inspectMikroOrm(client);
+}

@@ -1,0 +1,50 @@
+import { LockOptionsError } from '../../core/contract/errors.js';
+import { type WatchedTransaction, withHooks } from '../transaction/client-adapter.js';
+import type { StatementMonitor } from '../transaction/statement.monitor.js';
+import {
+  asClient,
+  hasMethods,
+  type Methods,
+  type TransactionClient,
+  type TransactionOf,
+  type WithMethods,
+} from '../transaction/transaction-client.js';
+import { createConnectionView } from './pools/connection.view.js';
+import { ignoreConnectionErrors } from './pools/pg.client.js';
+import { isPostgresJs3, watchPostgresJs } from './postgres-js.js';
+
+/** Connects fenced transactions to a Drizzle database that uses a pool. */
+export function drizzleTransactions<Client extends WithMethods<'transaction' | 'execute'>>(
+  db: Client,
+): TransactionClient<TransactionOf<Client>> {
+  const client = asClient(db, 'a Drizzle database for PostgreSQL, MySQL or MariaDB', 'transaction', 'execute');
+  const { $client } = db as { $client?: unknown };
+  // Of pg's and mysql2's objects, only a single connection has these methods.
+  if (hasMethods($client, 'escapeLiteral') || hasMethods($client, 'beginTransaction'))
+    throw new LockOptionsError('transactions', 'needs a pool. On a single connection, transactions would mix.');
+  if (isPostgresJs3($client))
+    throw new LockOptionsError('transactions', 'needs version 4 of the package `postgres`. Upgrade it, or use `pg`.');
+  ignoreConnectionErrors($client);
+  const transactions: TransactionClient<TransactionOf<Client>> = {
+    client,
+    transaction: (work) => client.transaction(work),
+    query: (tx, sql) => (tx as Methods<'execute'>).execute(sql),
+  };
+  return withHooks(transactions, { watch: watchDrizzle });
+}
+
+const getSession = (tx: unknown) => Object((tx as { session?: unknown }).session) as { client?: object };
+
+function watchDrizzle(tx: object, monitor: StatementMonitor): WatchedTransaction {
+  const session = getSession(tx);
+  const { client } = session;
+  // If a test has registered an open transaction, this is a savepoint in that transaction's session.
+  if (!client || (tx as { nestedIndex?: unknown }).nestedIndex) return {};
+  if (hasMethods(client, 'query', 'release')) {
+    const getConnection = (other: unknown): unknown => getSession(other).client;
+    session.client = createConnectionView(client, monitor, { getConnection, isSharedWithClient: true });
+  } else if (hasMethods(client, 'unsafe', 'savepoint')) {
+    watchPostgresJs(client, monitor);
+  }
+  return {};
+}

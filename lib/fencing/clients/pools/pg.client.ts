@@ -1,0 +1,40 @@
+import type { EventEmitter } from 'node:events';
+import {
+  asClient,
+  hasMethods,
+  type TransactionClient,
+  type TransactionOf,
+  type WithMethods,
+} from '../../transaction/transaction-client.js';
+import { createPoolClient, type PooledConnection } from './pool.client.js';
+
+/** Connects fenced transactions to a `Pool` of `pg`. */
+export function pgTransactions<Client extends WithMethods<'connect'> & { readonly totalCount: number }>(
+  pool: Client,
+): TransactionClient<TransactionOf<Client>> {
+  const client = asClient<'connect', Promise<PooledConnection>>(isPgPool(pool) && pool, 'a Pool of pg', 'connect');
+  ignoreConnectionErrors(pool);
+  return createPoolClient(
+    client,
+    () => client.connect(),
+    (connection) => connection.release(true),
+  );
+}
+
+/**
+ * When the server closes a connection that is checked out of a pg pool, the connection emits an `error` event, which
+ * ends the process if nothing listens. The event can be ignored, because the connection's queries fail as well.
+ */
+export function ignoreConnectionErrors(pool: unknown): void {
+  if (isPgPool(pool)) pool.off('acquire', addErrorListener).on('acquire', addErrorListener);
+}
+
+function addErrorListener(connection: EventEmitter): void {
+  connection.off('error', ignore).on('error', ignore);
+}
+
+const ignore = (): void => undefined;
+
+function isPgPool(pool: unknown): pool is EventEmitter {
+  return hasMethods(pool, 'on') && 'totalCount' in (pool as object);
+}

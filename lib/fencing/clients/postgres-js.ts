@@ -1,0 +1,35 @@
+// The driver `postgres`, behind Drizzle, Kysely or a hand-written client.
+
+import { warn } from '../../core/util/warn.js';
+import type { Method } from '../transaction/intercept.js';
+import type { StatementMonitor } from '../transaction/statement.monitor.js';
+import { hasMethods } from '../transaction/transaction-client.js';
+
+const warnedPools = new WeakSet<object>();
+
+/** Version 3 of `postgres`, which has no `stats`, sends the rest of a closed transaction on a new connection, unfenced. */
+export function isPostgresJs3(pool: unknown): boolean {
+  return hasMethods(pool, 'unsafe') && !('stats' in (pool as object));
+}
+
+export function warnAboutPostgresJs3(pool: object): void {
+  if (!isPostgresJs3(pool) || warnedPools.has(pool)) return;
+  warnedPools.add(pool);
+  warn(
+    'SQL',
+    'Version 3 of the package `postgres` is unsafe for fenced transactions: after a server timeout, it sends the remaining ' +
+      'queries outside the transaction. Upgrade it to version 4, or use `pg`.',
+  );
+}
+
+/** Each savepoint has an `sql` object of its own. */
+export function watchPostgresJs(sql: object, monitor: StatementMonitor): void {
+  const { savepoint } = sql as { savepoint: Method };
+  const watchSavepoint = (work: Method): unknown =>
+    savepoint((inner: object) => {
+      watchPostgresJs(inner, monitor);
+      return work(inner);
+    });
+  Object.assign(sql, { savepoint: watchSavepoint });
+  monitor.watchConnection(sql, 'unsafe');
+}

@@ -1,0 +1,38 @@
+import { setImmediate } from 'node:timers/promises';
+import { withHooks } from '../../transaction/client-adapter.js';
+import {
+  asClient,
+  type Methods,
+  type TransactionClient,
+  type TransactionOf,
+  type WithMethods,
+} from '../../transaction/transaction-client.js';
+import { sendUntilRun } from './prisma.batches.js';
+import { watchPrisma } from './prisma.view.js';
+
+/**
+ * By default, Prisma ends a transaction after 5 s and waits 2 s for a connection. The lease and the server's timeouts
+ * limit a fenced transaction instead. A larger `timeout` would overflow Prisma's timer and expire immediately.
+ */
+export const PRISMA_OPTIONS = { timeout: 2 ** 31 - 1, maxWait: 30_000 };
+
+/** Connects fenced transactions to a `PrismaClient`. They ignore its `timeout` and `maxWait` options. */
+export function prismaTransactions<Client extends WithMethods<'$transaction' | '$queryRawUnsafe'>>(
+  prisma: Client,
+): TransactionClient<TransactionOf<Client>> {
+  const client = asClient<'$transaction' | '$queryRawUnsafe'>(prisma, 'a PrismaClient', '$queryRawUnsafe');
+  const transactions: TransactionClient<TransactionOf<Client>> = {
+    client,
+    transaction: (work) => client.$transaction(work, PRISMA_OPTIONS),
+    query: queryPrisma,
+  };
+  return withHooks(transactions, { watch: watchPrisma, canQueryClient: true });
+}
+
+/** Each statement gets a tick of its own, because an invalid query that was not awaited would fail their whole batch. */
+function queryPrisma(tx: unknown, sql: string): Promise<unknown> {
+  return sendUntilRun(async () => {
+    await setImmediate();
+    return await (tx as Methods<'$queryRawUnsafe'>).$queryRawUnsafe(sql);
+  });
+}

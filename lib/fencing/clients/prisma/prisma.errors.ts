@@ -1,0 +1,47 @@
+import type { Diagnosis } from '../../../sql-common/diagnosis.js';
+import type { ClientError } from '../../check/fence.diagnosis.js';
+import { type Fields, getFields } from '../../check/result-rows.js';
+
+/** The names that mysql2 gives to the server's error numbers. Prisma reports only the number. */
+const MYSQL_CODES: Fields = {
+  1020: 'ER_CHECKREAD',
+  1054: 'ER_BAD_FIELD_ERROR',
+  1142: 'ER_TABLEACCESS_DENIED_ERROR',
+  1146: 'ER_NO_SUCH_TABLE',
+  1205: 'ER_LOCK_WAIT_TIMEOUT',
+  1213: 'ER_LOCK_DEADLOCK',
+  1792: 'ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION',
+};
+
+/** Prisma's own codes for a failed connection, as those of a socket. */
+const PRISMA_CODES: Fields = {
+  P1001: 'ECONNREFUSED',
+  P1002: 'ETIMEDOUT',
+  P1008: 'ETIMEDOUT',
+  P1017: 'ECONNRESET',
+  DatabaseNotReachable: 'ECONNREFUSED',
+  SocketTimeout: 'ETIMEDOUT',
+  ConnectionClosed: 'ECONNRESET',
+};
+
+const POOL_TIMEOUT: Diagnosis = {
+  kind: 'connection',
+  outcome: 'not-applied',
+  message:
+    'Prisma could not get a connection in time. Check the database, the size of the pool, and for slow transactions.',
+};
+
+/** Prisma 7 attaches the error of its adapter. The engine of Prisma 5 and 6 reports only a code and a message. */
+export function decodePrismaError(error: unknown): ClientError | undefined {
+  const { code, errorCode, meta, message } = getFields(error);
+  const { originalCode, originalMessage, kind } = getFields(getFields(getFields(meta)['driverAdapterError'])['cause']);
+  const engine = code === 'P2010' ? getFields(meta) : {};
+  const serverCode = originalCode ?? engine['code'];
+  if (typeof serverCode === 'string')
+    return { code: MYSQL_CODES[serverCode] ?? serverCode, message: originalMessage ?? engine['message'] };
+  const socketCode = PRISMA_CODES[String(kind)] ?? PRISMA_CODES[String(code ?? errorCode)];
+  if (socketCode !== undefined) return { code: socketCode, message };
+  if (code === 'P2024') return { code, message, diagnosis: POOL_TIMEOUT };
+  // The transaction could not start in time, or Prisma has ended it.
+  return code === 'P2028' ? { code: 'CONNECTION_CLOSED', message, diagnosis: POOL_TIMEOUT } : undefined;
+}

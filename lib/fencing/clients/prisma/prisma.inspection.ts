@@ -1,0 +1,20 @@
+import { warn } from '../../../core/util/warn.js';
+
+const inspected = new WeakSet<object>();
+
+/** Warns once if `client` is a `PrismaClient` that cannot handle the timeouts of PostgreSQL. */
+export function inspectPrisma(client: object): void {
+  if (inspected.has(client)) return;
+  inspected.add(client);
+  if (!isPrisma6WithoutEngine(client)) return;
+  warn(
+    'SQL',
+    'Prisma 6 with engineType = "client" loses a connection of its pool whenever the server ends a transaction, until all ' +
+      'queries hang. Upgrade to Prisma 7, or use the default engine.',
+  );
+}
+
+function isPrisma6WithoutEngine(client: object): boolean {
+  const { _clientVersion: version, _engine: engine } = client as Partial<Record<string, { name?: unknown }>>;
+  return typeof version === 'string' && String(version).startsWith('6.') && engine?.name === 'ClientEngine';
+}

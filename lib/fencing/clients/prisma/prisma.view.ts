@@ -1,0 +1,49 @@
+import type { WatchedTransaction } from '../../transaction/client-adapter.js';
+import type { Method } from '../../transaction/intercept.js';
+import type { StatementMonitor } from '../../transaction/statement.monitor.js';
+import { getSql } from '../../transaction/transaction-control.js';
+import { NestedTransactions } from './nested.transactions.js';
+import { resendSkippedQueries } from './prisma.batches.js';
+import { watchExtensions } from './prisma.extensions.js';
+
+const PRISMA_RAW_METHODS = new Set<unknown>(['$queryRaw', '$queryRawUnsafe', '$executeRaw', '$executeRawUnsafe']);
+
+/** Prisma does not expose its connection. Only raw SQL and nested transactions can end the transaction. */
+export function watchPrisma(tx: object, monitor: StatementMonitor): WatchedTransaction {
+  const nested = new NestedTransactions(() => monitor.refuse());
+  return { view: createPrismaView(tx, monitor, nested), afterCallback: () => nested.stop() };
+}
+
+function createPrismaView(tx: object, monitor: StatementMonitor, nested: NestedTransactions): object {
+  watchExtensions(tx);
+  resendSkippedQueries(tx);
+  const nest = (begin: Method, work: Method, options: unknown): Promise<unknown> =>
+    nested.run(
+      (callback) => begin(callback, options),
+      (inner, nextLevel) => work(createPrismaView(inner, monitor, nextLevel)),
+    );
+  return new Proxy(tx, {
+    get(_, name, receiver) {
+      const member: unknown = Reflect.get(tx, name, receiver);
+      if (typeof member !== 'function' || (name !== '$transaction' && !PRISMA_RAW_METHODS.has(name))) return member;
+      const method: Method = (...args) => Reflect.apply(member, tx, args);
+      return (first: unknown, ...rest: unknown[]): unknown => {
+        if (typeof first === 'function') return nest(method, first as Method, rest[0]);
+        // Prisma would run an array of queries in a separate transaction, on another connection.
+        if (name === '$transaction') return nest(method, () => runInOrder(first as Iterable<unknown>), rest[0]);
+        const refusal = monitor.refuseControl(getSql(first));
+        if (!refusal) return method(first, ...rest);
+        const rejected = Promise.reject(refusal);
+        rejected.catch(() => undefined); // In such an array, it is awaited only in its turn.
+        return rejected;
+      };
+    },
+  });
+}
+
+/** A query of Prisma starts when it is awaited. */
+async function runInOrder(queries: Iterable<unknown>): Promise<unknown[]> {
+  const results: unknown[] = [];
+  for (const query of queries) results.push(await query);
+  return results;
+}

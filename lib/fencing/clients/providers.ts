@@ -1,0 +1,31 @@
+// Recognises database clients among the providers of an application, whether or not they are registered.
+
+import { isObject } from '../../core/util/is-object.js';
+import { getFields } from '../check/result-rows.js';
+import { hasMethods } from '../transaction/transaction-client.js';
+import { isInMikroOrmTransaction } from './mikro-orm/mikro-orm.client.js';
+import { isInMongooseTransaction, isMongooseConnection, trackMongooseTransactions } from './mongodb/mongoose.client.js';
+import { isTransactionHost, separateTransactions } from './nestjs-cls/cls.host.js';
+
+interface Manager {
+  readonly queryRunner?: { readonly isTransactionActive?: boolean };
+}
+
+/** Returns whether the current async context is inside a transaction. */
+export type TransactionProbe = () => boolean;
+
+/** Changes the providers that cannot tell by themselves which caller a transaction belongs to. */
+export function trackTransactions(provider: unknown): void {
+  if (isTransactionHost(provider)) separateTransactions(provider);
+  else if (isMongooseConnection(provider)) trackMongooseTransactions(provider);
+}
+
+/** Returns a probe if the provider can report an open transaction. Does not change the provider. */
+export function findTransactionProbe(provider: unknown): TransactionProbe | undefined {
+  // A TypeORM DataSource. Inside a transaction, typeorm-transactional replaces its `manager`.
+  if (hasMethods(provider, 'createQueryRunner') && isObject(getFields(provider)['manager']))
+    return () => (provider as { readonly manager: Manager }).manager.queryRunner?.isTransactionActive === true;
+  if (isTransactionHost(provider)) return () => provider.isTransactionActive() === true;
+  if (hasMethods(provider, 'transactional', 'getTransactionContext')) return () => isInMikroOrmTransaction(provider);
+  return isMongooseConnection(provider) ? () => isInMongooseTransaction(provider) : undefined;
+}

@@ -1,0 +1,67 @@
+import { LockUsageError } from '../../core/contract/errors.js';
+import { type WatchedTransaction, withHooks } from '../transaction/client-adapter.js';
+import { intercept } from '../transaction/intercept.js';
+import type { StatementMonitor } from '../transaction/statement.monitor.js';
+import {
+  asClient,
+  hasMethods,
+  type TransactionClient,
+  type TransactionOf,
+  type WithMethods,
+} from '../transaction/transaction-client.js';
+import { warnAfterCommit } from '../transaction/transaction.errors.js';
+
+/** Connects fenced transactions to Sequelize. */
+export function sequelizeTransactions<Client extends WithMethods<'transaction' | 'query'>>(
+  sequelize: Client,
+): TransactionClient<TransactionOf<Client>> {
+  const client = asClient(sequelize, 'a Sequelize instance', 'transaction', 'query', 'getDialect');
+  const transactions: TransactionClient<TransactionOf<Client>> = {
+    client,
+    transaction: (work) =>
+      hasMethods(sequelize, 'startUnmanagedTransaction')
+        ? refuseSequelize7()
+        : client.transaction((tx: { afterCommit(hook: (tx: unknown) => unknown): void }) => {
+            // A hook that throws would fail a call that has committed.
+            const add = tx.afterCommit.bind(tx);
+            tx.afterCommit = (hook) => add(() => Promise.resolve(tx).then(hook.bind(tx)).catch(warnAfterCommit));
+            return work(tx as TransactionOf<Client>);
+          }),
+    // After a deadlock, Sequelize marks the transaction as finished, and would neither query nor release its connection.
+    query: (tx, sql) => client.query(sql, { transaction: Object.assign(tx as object, { finished: undefined }) }),
+  };
+  return withHooks(transactions, { watch: watchSequelize });
+}
+
+/** This does not fail the registration, because an application may start without using the client. */
+function refuseSequelize7(): Promise<never> {
+  const message = 'Sequelize 7 is not supported. Use Sequelize 6, or call guard() in your own transaction.';
+  return Promise.reject(new LockUsageError(message));
+}
+
+interface SequelizeTransaction {
+  readonly connection?: unknown;
+  readonly savepoints?: SequelizeTransaction[];
+  readonly finished?: unknown;
+}
+
+function watchSequelize(tx: SequelizeTransaction, monitor: StatementMonitor): WatchedTransaction {
+  monitor.watchConnection(tx.connection, 'query', 'execute');
+  finishSavepointsWith(tx);
+  return {};
+}
+
+/** Sequelize accepts the queries of a savepoint until that savepoint has finished, even if its transaction has. */
+function finishSavepointsWith(parent: SequelizeTransaction): void {
+  if (!parent.savepoints) return;
+  intercept(parent.savepoints, 'push', (args, push) => {
+    const savepoint = args[0] as SequelizeTransaction;
+    let own: unknown;
+    Object.defineProperty(savepoint, 'finished', {
+      get: () => own ?? parent.finished,
+      set: (value: unknown) => (own = value),
+    });
+    finishSavepointsWith(savepoint);
+    return push(savepoint);
+  });
+}

@@ -1,0 +1,79 @@
+// Everything that the engine knows about a database client, beyond the public `TransactionClient`.
+
+import type { ClientError } from '../check/fence.diagnosis.js';
+import type { StatementMonitor } from './statement.monitor.js';
+import { runInTransaction, type TransactionClient } from './transaction-client.js';
+
+/** A transaction whose statements an adapter has connected to the monitor. */
+export interface WatchedTransaction {
+  /** The object that the callback receives. Default: the client's own. */
+  readonly view?: object;
+  /** Stops what the callback has left running. */
+  afterCallback?(): Promise<void>;
+  /** Called once the outcome is known. */
+  finish?(hasCommitted: boolean): void;
+}
+
+export interface ClientAdapter {
+  /**
+   * Returns the driver's error, which many clients wrap in their own.
+   *
+   * @param options `trustsCause` is `false` for an error that the application may have wrapped.
+   */
+  readonly decodeError: (error: unknown, options?: { trustsCause: boolean }) => ClientError;
+  /** Warns about unsafe versions and settings. Called once per client, in a transaction on PostgreSQL. */
+  readonly inspect?: (client: object, tx: object) => void | Promise<void>;
+  /** Connects the monitor to a transaction that has passed the fencing check. */
+  readonly watch?: (tx: object, monitor: StatementMonitor) => WatchedTransaction | Promise<WatchedTransaction>;
+  /**
+   * Frees the connection if the server closes it during the callback.
+   *
+   * @returns a function that stops the watchdog, or `undefined` if the client needs none
+   */
+  readonly startWatchdog?: (
+    tx: object,
+    timeoutMs: number,
+    isClosed: () => Promise<boolean>,
+  ) => (() => void) | undefined;
+  /** Whether `client` also works as a `tx`, outside a transaction and on the same database. */
+  readonly canQueryClient?: boolean;
+  /** Whether the transactions run through a transaction host, which gives them to the rest of the application. */
+  readonly usesHost?: boolean;
+}
+
+/** A client together with its adapter. */
+export interface AdaptedClient<Tx = unknown> {
+  readonly client: TransactionClient<Tx>;
+  readonly adapter: ClientAdapter;
+}
+
+/** An enumerable member, so that a client that is spread keeps it. */
+const BUILT_IN = Symbol('built-in');
+
+interface BuiltIn {
+  readonly original: object;
+  readonly hooks: Partial<ClientAdapter>;
+}
+
+/** Creates a built-in client. */
+export function withHooks<Client extends object>(original: Client, hooks: Partial<ClientAdapter>): Client {
+  return { ...original, [BUILT_IN]: { original, hooks } satisfies BuiltIn };
+}
+
+/** Returns the hooks of a built-in client, without those that rely on a method that the application has replaced. */
+export function getHooks(client: object): Partial<ClientAdapter> {
+  const { [BUILT_IN]: builtIn } = client as { [BUILT_IN]?: BuiltIn };
+  if (!builtIn) return {};
+  const isReplaced = (name: string): boolean => Reflect.get(client, name) !== Reflect.get(builtIn.original, name);
+  return {
+    ...builtIn.hooks,
+    // The application's method may choose another database.
+    ...(isReplaced('transaction') && { canQueryClient: false }),
+  };
+}
+
+/** Runs one statement outside the caller's transaction. */
+export async function queryOutside<Tx>({ client, adapter }: AdaptedClient<Tx>, sql: string): Promise<unknown> {
+  if (adapter.canQueryClient) return await client.query(client.client as Tx, sql);
+  return await runInTransaction(client, async (tx) => await client.query(tx, sql));
+}
