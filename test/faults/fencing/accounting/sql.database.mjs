@@ -59,7 +59,7 @@ async function openRegistered(name, url, poolSize) {
   const methods = ['begin', 'beginTransaction', 'commit', 'rollback', 'release'];
   return {
     transactions,
-    current: () => txHost?.tx ?? currentTransaction(client),
+    current: () => opened.txHost?.tx ?? currentTransaction(client),
     isOutside: (tx) => tx === client,
     async query(tx, sql) {
       // The adapter's own method would clear the state by which Sequelize refuses late queries, and avoid Prisma's batches.
