@@ -5,13 +5,13 @@ import { PrismaPg } from '@prisma/adapter-pg';
 export { TransactionalAdapterPrisma } from '@nestjs-cls/transactional-adapter-prisma';
 
 export async function openPrisma(url, poolSize) {
-  const { protocol, hostname: host, port, username: user, password, pathname } = new URL(url);
+  const { protocol, hostname: host, port, username: user, password, pathname, searchParams } = new URL(url);
   const provider = protocol === 'postgres:' ? 'postgresql' : 'mysql';
   const { default: generated } = await import(`./node_modules/.generated/${provider}/index.js`);
   const account = { host, port: Number(port), user, password, database: pathname.slice(1) };
   const adapter =
     provider === 'postgresql'
-      ? new PrismaPg({ ...account, max: poolSize })
+      ? new PrismaPg({ ...account, ...Object.fromEntries(searchParams), max: poolSize })
       : new PrismaMariaDb({ ...account, connectionLimit: poolSize, allowPublicKeyRetrieval: true });
   return new generated.PrismaClient({ adapter });
 }

@@ -27,6 +27,8 @@ const ROW_SECURITY_MESSAGE = `Row-level security rejects writes to the fence tab
 export interface ClientError extends DriverError {
   /** Set for an error of the client itself, which the rules of the engines do not know. */
   readonly diagnosis?: Diagnosis;
+  /** Whether the connection is closed only for this transaction, because the client has returned it to its pool. */
+  readonly isBackInPool?: boolean;
 }
 
 /** Classifies a database error from the fencing check. */

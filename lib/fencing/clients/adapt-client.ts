@@ -2,7 +2,7 @@
 
 import type { ClientError } from '../check/fence.diagnosis.js';
 import { getFields } from '../check/result-rows.js';
-import { type AdaptedClient, getHooks } from '../transaction/client-adapter.js';
+import { type AdaptedClient, type ClientAdapter, getHooks } from '../transaction/client-adapter.js';
 import type { TransactionClient } from '../transaction/transaction-client.js';
 import { inspectMikroOrm } from './mikro-orm/mikro-orm.inspection.js';
 import { warnAboutPostgresJs3 } from './postgres-js.js';
@@ -11,7 +11,12 @@ import { inspectPrisma } from './prisma/prisma.inspection.js';
 import { startPrismaWatchdog } from './prisma/prisma.watchdog.js';
 
 export function adaptClient<Tx>(client: TransactionClient<Tx>): AdaptedClient<Tx> {
-  return { client, adapter: { decodeError, inspect, startWatchdog: startPrismaWatchdog, ...getHooks(client) } };
+  const hooks = getHooks(client);
+  const inspect: ClientAdapter['inspect'] = (tx, engine) => {
+    if (engine === 'postgres') inspectPostgresClient(client.client);
+    return hooks.inspect?.(tx, engine);
+  };
+  return { client, adapter: { decodeError, startWatchdog: startPrismaWatchdog, ...hooks, inspect } };
 }
 
 /** Sequelize has the driver's error in `original`. Drizzle has it in `cause`, next to `query`. */
@@ -21,7 +26,7 @@ function decodeError(error: unknown, { trustsCause } = { trustsCause: true }): C
   return decodePrismaError(error) ?? decodePrismaError(inner) ?? getFields(inner);
 }
 
-function inspect(client: object): void {
+function inspectPostgresClient(client: object): void {
   warnAboutPostgresJs3(client);
   inspectPrisma(client);
   inspectMikroOrm(client);

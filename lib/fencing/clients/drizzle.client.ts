@@ -1,5 +1,6 @@
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { type WatchedTransaction, withHooks } from '../transaction/client-adapter.js';
+import { checkInternals, UNWATCHED } from '../transaction/internals.js';
 import type { StatementMonitor } from '../transaction/statement.monitor.js';
 import {
   asClient,
@@ -11,6 +12,7 @@ import {
 } from '../transaction/transaction-client.js';
 import { createConnectionView } from './pools/connection.view.js';
 import { ignoreConnectionErrors } from './pools/pg.client.js';
+import { warnAboutQueryTimeout } from './pools/pg.query-timeout.js';
 import { isPostgresJs3, watchPostgresJs } from './postgres-js.js';
 
 /** Connects fenced transactions to a Drizzle database that uses a pool. */
@@ -30,19 +32,24 @@ export function drizzleTransactions<Client extends WithMethods<'transaction' | '
     transaction: (work) => client.transaction(work),
     query: (tx, sql) => (tx as Methods<'execute'>).execute(sql),
   };
-  return withHooks(transactions, { watch: watchDrizzle });
+  return withHooks(transactions, {
+    watch: watchDrizzle,
+    findConnection,
+    inspect: (tx) => warnAboutQueryTimeout('Drizzle', findConnection(tx)),
+  });
 }
 
 const getSession = (tx: unknown) => Object((tx as { session?: unknown }).session) as { client?: object };
+const findConnection = (tx: unknown): unknown => getSession(tx).client;
 
 function watchDrizzle(tx: object, monitor: StatementMonitor): WatchedTransaction {
+  checkInternals('Drizzle', tx, ['session.client'], UNWATCHED);
   const session = getSession(tx);
   const { client } = session;
   // If a test has registered an open transaction, this is a savepoint in that transaction's session.
   if (!client || (tx as { nestedIndex?: unknown }).nestedIndex) return {};
   if (hasMethods(client, 'query', 'release')) {
-    const getConnection = (other: unknown): unknown => getSession(other).client;
-    session.client = createConnectionView(client, monitor, { getConnection, isSharedWithClient: true });
+    session.client = createConnectionView(client, monitor, { getConnection: findConnection, isSharedWithClient: true });
   } else if (hasMethods(client, 'unsafe', 'savepoint')) {
     watchPostgresJs(client, monitor);
   }

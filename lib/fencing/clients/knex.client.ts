@@ -1,5 +1,6 @@
 import { markCallUntraceable } from '../../core/call/unawaited-join.js';
 import { type WatchedTransaction, withHooks } from '../transaction/client-adapter.js';
+import { checkInternals, UNWATCHED } from '../transaction/internals.js';
 import type { StatementMonitor } from '../transaction/statement.monitor.js';
 import {
   asClient,
@@ -8,6 +9,7 @@ import {
   type TransactionOf,
   type WithMethods,
 } from '../transaction/transaction-client.js';
+import { warnAboutQueryTimeout } from './pools/pg.query-timeout.js';
 
 /** Connects fenced transactions to Knex. */
 export function knexTransactions<Client extends WithMethods<'transaction' | 'raw'>>(
@@ -23,12 +25,21 @@ export function knexTransactions<Client extends WithMethods<'transaction' | 'raw
       return (tx as Methods<'raw'>).raw(sql);
     },
   };
-  return withHooks(transactions, { watch: watchKnex });
+  return withHooks(transactions, {
+    watch: watchKnex,
+    findConnection: findKnexConnection,
+    inspect: async (tx) => warnAboutQueryTimeout('Knex', await findKnexConnection(tx)),
+  });
 }
 
 export async function watchKnex(tx: object, monitor: StatementMonitor): Promise<WatchedTransaction> {
-  const { client } = tx as { client?: Methods<'acquireConnection'> & { transacting?: boolean } };
-  // The client of a transaction returns that transaction's connection, without taking one from the pool.
-  if (client?.transacting) monitor.watchConnection(await client.acquireConnection(), 'query', 'execute');
+  monitor.watchConnection(await findKnexConnection(tx), 'query', 'execute');
   return {};
+}
+
+export async function findKnexConnection(tx: object): Promise<unknown> {
+  if (!checkInternals('Knex', tx, ['client.transacting', 'client.acquireConnection'], UNWATCHED)) return undefined;
+  const { client } = tx as { client: Methods<'acquireConnection'> & { transacting: boolean } };
+  // The client of a transaction returns that transaction's connection, without taking one from the pool.
+  return client.transacting ? await client.acquireConnection() : undefined;
 }

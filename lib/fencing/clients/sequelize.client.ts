@@ -1,6 +1,7 @@
 import { LockUsageError } from '../../core/contract/errors.js';
 import { type WatchedTransaction, withHooks } from '../transaction/client-adapter.js';
 import { intercept } from '../transaction/intercept.js';
+import { checkInternals, UNWATCHED } from '../transaction/internals.js';
 import type { StatementMonitor } from '../transaction/statement.monitor.js';
 import {
   asClient,
@@ -30,7 +31,10 @@ export function sequelizeTransactions<Client extends WithMethods<'transaction' |
     // After a deadlock, Sequelize marks the transaction as finished, and would neither query nor release its connection.
     query: (tx, sql) => client.query(sql, { transaction: Object.assign(tx as object, { finished: undefined }) }),
   };
-  return withHooks(transactions, { watch: watchSequelize });
+  return withHooks(transactions, {
+    watch: watchSequelize,
+    findConnection: (tx: SequelizeTransaction) => tx.connection,
+  });
 }
 
 /** This does not fail the registration, because an application may start without using the client. */
@@ -46,6 +50,7 @@ interface SequelizeTransaction {
 }
 
 function watchSequelize(tx: SequelizeTransaction, monitor: StatementMonitor): WatchedTransaction {
+  checkInternals('Sequelize', tx, ['connection.query', 'savepoints'], UNWATCHED);
   monitor.watchConnection(tx.connection, 'query', 'execute');
   finishSavepointsWith(tx);
   return {};

@@ -6,6 +6,7 @@ import type { AdaptedClient } from './client-adapter.js';
 import { confirmCommit } from './commit-confirmation.js';
 import { decideCommit } from './commit-decision.js';
 import type { Query, RaisedFences, Statements } from './dialects.js';
+import { discardSession } from './discard-session.js';
 import { StatementMonitor } from './statement.monitor.js';
 import { runInTransaction } from './transaction-client.js';
 import { createEndedError, warnAfterCommit } from './transaction.errors.js';
@@ -65,8 +66,9 @@ export class TransactionAttempt<Tx, T> {
     const restore = async (): Promise<void> => {
       for (const sql of session?.restore ?? []) await query(sql);
     };
-    if (session) await query(session.apply);
+    const connection: unknown = session && (await this.adapted.adapter.findConnection?.(tx as object));
     try {
+      if (session) await query(session.apply);
       monitor.refuseManualEnd(tx);
       const fences = await this.statements.raise(query);
       this.hasPassedCheck = true;
@@ -83,7 +85,11 @@ export class TransactionAttempt<Tx, T> {
       monitor.advance('closing');
       if (!this.#ownCommit) monitor.settle(false);
       // ROLLBACK fails on a closed connection. Restoring autocommit without it would commit an open transaction.
-      if (session) await Promise.allSettled([query('ROLLBACK').then(restore)]);
+      try {
+        if (session) await query('ROLLBACK').then(restore);
+      } catch (cause) {
+        await discardSession(connection, this.adapted.adapter.decodeError(cause));
+      }
       throw error;
     } finally {
       monitor.advance('handed back');

@@ -1,5 +1,6 @@
 // Everything that the engine knows about a database client, beyond the public `TransactionClient`.
 
+import type { SqlEngine } from '../../sql-common/engine.js';
 import type { ClientError } from '../check/fence.diagnosis.js';
 import type { StatementMonitor } from './statement.monitor.js';
 import { runInTransaction, type TransactionClient } from './transaction-client.js';
@@ -21,8 +22,10 @@ export interface ClientAdapter {
    * @param options `trustsCause` is `false` for an error that the application may have wrapped.
    */
   readonly decodeError: (error: unknown, options?: { trustsCause: boolean }) => ClientError;
-  /** Warns about unsafe versions and settings. Called once per client, in a transaction on PostgreSQL. */
-  readonly inspect?: (client: object, tx: object) => void | Promise<void>;
+  /** Warns about unsafe versions and settings. Called in the client's first transaction. */
+  readonly inspect?: (tx: object, engine: SqlEngine) => void | Promise<void>;
+  /** Returns the connection behind a transaction on MySQL or MariaDB. The engine may call its `destroy()`. */
+  readonly findConnection?: (tx: object) => unknown;
   /** Connects the monitor to a transaction that has passed the fencing check. */
   readonly watch?: (tx: object, monitor: StatementMonitor) => WatchedTransaction | Promise<WatchedTransaction>;
   /**

@@ -32,9 +32,10 @@ async function queryDialect<Tx>({ client, adapter }: AdaptedClient<Tx>): Promise
   try {
     return await runInTransaction(client, async (tx) => {
       const version = String(getFirstRow(await client.query(tx, 'SELECT version() AS version'))['version']);
-      if (/^\d/.test(version)) return createMysqlDialect(version);
-      if (!version.startsWith('PostgreSQL')) throw createUnsupportedError();
-      await adapter.inspect?.(client.client, tx as object);
+      const engine = /^\d/.test(version) ? 'mysql' : 'postgres';
+      if (engine === 'postgres' && !version.startsWith('PostgreSQL')) throw createUnsupportedError();
+      await adapter.inspect?.(tx as object, engine);
+      if (engine === 'mysql') return createMysqlDialect(version);
       // Fails outside a transaction.
       await client.query(tx, 'SAVEPOINT nestjs_locked');
       progress.isAskingForIds = true;

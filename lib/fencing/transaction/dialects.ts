@@ -93,7 +93,10 @@ function createMysqlSession(version: string, timeoutMs: number): NonNullable<Sta
   const seconds = Math.max(1, Math.ceil(timeoutMs / 1000));
   const readOnly = isMariadb && /^(10|11\.0)\./.test(version) ? 'tx_read_only' : 'transaction_read_only';
   const settings = Object.entries({
-    [isMariadb ? 'idle_transaction_timeout' : 'wait_timeout']: seconds,
+    // The fencing check writes, so MariaDB's timeout for write transactions would take precedence.
+    ...(isMariadb
+      ? { idle_transaction_timeout: seconds, idle_write_transaction_timeout: seconds }
+      : { wait_timeout: seconds }),
     innodb_lock_wait_timeout: seconds,
     autocommit: 0,
     // Affects only later transactions. Should the session be used without being restored, writes fail instead of being lost.

@@ -1,5 +1,9 @@
 import { warnOnce } from '../../core/util/warn.js';
 
+/** The consequence of a connection that the monitor cannot watch. */
+export const UNWATCHED =
+  'a statement such as COMMIT, or a query that is not awaited, can write outside the transaction';
+
 /**
  * Checks the private members of a library that protect the application's data, and warns once if one is missing.
  *

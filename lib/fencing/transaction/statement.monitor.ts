@@ -48,7 +48,9 @@ export class StatementMonitor {
 
   /** Whether the calling code is the callback, or a task that it has started, and not the client or the library. */
   get isCallback(): boolean {
-    return this.isOpen || clientScopes.find(({ tx }) => tx === this.callbackTx) !== undefined;
+    if (this.isOpen) return true;
+    // The scope of an earlier transaction has no `tx` once that has been garbage-collected.
+    return this.callbackTx !== undefined && clientScopes.find(({ tx }) => tx === this.callbackTx) !== undefined;
   }
 
   /** Whether the connection may already belong to another call. */

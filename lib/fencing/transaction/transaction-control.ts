@@ -7,9 +7,13 @@ const CONTROL =
   /^(?:COMMIT|ABORT|XA|START TRANSACTION|PREPARE TRANSACTION|ROLLBACK\b(?!(?: WORK| TRANSACTION)? TO\b))\b/i;
 const IMPLICIT_COMMIT = new RegExp(
   '^(?:(?:ALTER|RENAME|TRUNCATE|GRANT|REVOKE|FLUSH|OPTIMIZE|REPAIR|LOCK)\\b|(?:CREATE|DROP)\\b(?!(?: OR REPLACE)? (?:TEMPORARY|PREPARE)\\b)' +
-    '|(?:ANALYZE|CHECK)(?: LOCAL| NO_WRITE_TO_BINLOG)? TABLE|SET\\b.*(?:[ ,.]|@@)autocommit ?:?= ?(?:1|ON|TRUE|DEFAULT)\\b)',
+    '|(?:ANALYZE|CHECK)(?: LOCAL| NO_WRITE_TO_BINLOG)? TABLE|SET\\b.*(?:[ ,.]|@@)autocommit ?:?=[ (]*(?:1|ON|TRUE|DEFAULT)\\b)',
   'i',
 );
+/** MariaDB's prefix that changes settings for one statement. */
+const STATEMENT_SETTINGS = /^(?:SET STATEMENT .*? FOR )+/i;
+/** Quoted text that matters to {@link IMPLICIT_COMMIT}. */
+const QUOTED_KEYWORD = /^['"`](autocommit|ON|TRUE)['"`]$/i;
 const NEEDS_SESSION = /^(?:SET|RESET|USE|DISCARD|SAVEPOINT|RELEASE|ROLLBACK|LOCK|LISTEN|DECLARE|PREPARE)\b/i;
 
 /** Returns the SQL of a driver's first argument: a string, a query object, a cursor or a template. */
@@ -47,16 +51,20 @@ function listStatements(sql: string, engine: SqlEngine): string[] {
   // A bulk insert can have many megabytes.
   if (/^\s*(?:SELECT|INSERT|UPDATE|DELETE|WITH)\b/i.test(sql) && !sql.trimEnd().slice(0, -1).includes(';')) return [];
   const opening = isMysql(engine)
-    ? /['"`#]|--(?=\s|$)|\/\*/g
+    ? /['"`#]|--(?=\s|$)|\/\*(?:M?!\d*)?|\*\/(?!\*)/g
     : /['"`]|--|\/\*|(?<![\p{L}\w$])(?:[eE]'|\$(?:[\p{L}_][\p{L}\w]*)?\$)/gu;
   const code: string[] = [];
   let position = 0;
   for (let match = opening.exec(sql); match; match = opening.exec(sql)) {
     code.push(sql.slice(position, match.index));
-    position = opening.lastIndex = findClosing(sql, opening.lastIndex, match[0], engine);
+    // MySQL and MariaDB run the text of a comment that starts with an exclamation mark, so only its delimiters are omitted.
+    const isDelimiter = match[0].includes('!') || match[0] === '*/';
+    if (!isDelimiter) opening.lastIndex = findClosing(sql, opening.lastIndex, match[0], engine);
+    position = opening.lastIndex;
+    code.push(`${QUOTED_KEYWORD.exec(sql.slice(match.index, position))?.[1] ?? ''} `);
   }
-  const text = [...code, sql.slice(position)].join(' ').replaceAll(/\s+/g, ' ');
-  return text.split(';').map((statement) => statement.trim());
+  const text = (code.join('') + sql.slice(position)).replaceAll(/\s+/g, ' ');
+  return text.split(';').map((statement) => statement.trim().replace(STATEMENT_SETTINGS, ''));
 }
 
 /** Returns the position after the end of a comment or of quoted text. A doubled quote reads as two adjacent texts. */

@@ -54,7 +54,7 @@ class TransactionScope<Client, Tx> implements TransactionOrigin {
   end(): void {
     const { tx } = this;
     this.hasEnded = true;
-    if (isObject(tx)) this.#tx = new WeakRef(tx);
+    if (isObject(tx) || typeof tx === 'function') this.#tx = new WeakRef(tx);
     this.enclosing = this.enclosing.filter(({ hasEnded }) => !hasEnded);
     this.fenced = [];
   }

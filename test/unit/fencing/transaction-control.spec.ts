@@ -21,6 +21,8 @@ describe('controlsTransaction()', () => {
     ['mysql', '# note\nSTART   TRANSACTION READ WRITE'],
     ['mysql', 'SELECT 1--1; COMMIT'],
     ['mariadb', 'BEGIN NOT ATOMIC DELETE FROM t; COMMIT; END'],
+    ['mysql', '/*!50000 COMMIT */'],
+    ['mariadb', 'SET STATEMENT a=1 FOR COMMIT'],
     ['sqlite', 'END TRANSACTION'],
   ] as const)('on %s, recognises %j', (engine, sql) => {
     expect(controlsTransaction(sql, engine)).toBe(true);
@@ -72,7 +74,7 @@ describe('controlsTransaction()', () => {
     fc.assert(property, propertyRuns(10_000));
   });
 
-  it.each(["'", '/*', '$a', ';', 'CREATE ', 'SET '])('reads 5 MB of %j', (piece) => {
+  it.each(["'", '/*', '$a', ';', 'CREATE ', 'SET ', '/*!'])('reads 5 MB of %j', (piece) => {
     const sql = piece.repeat(5_000_000 / piece.length);
     expect([controlsTransaction(sql, 'postgres'), commitsImplicitly(`SELECT ${sql}`, 'mysql')]).toEqual([false, false]);
   });
@@ -89,6 +91,20 @@ it.each([
   ['SET @autocommit = 1', false],
   ['ANALYZE SELECT 1', false],
   ['SET @a = @@autocommit', false],
+  ['/*!40000 ALTER TABLE t DISABLE KEYS */', true],
+  ['/*M!100100 TRUNCATE t*/', true],
+  ['/*!*/ /*!DROP*/ TABLE t', true],
+  ['CREATE /*!32302 TEMPORARY */ TABLE t (a int)', false],
+  ['/* ! ALTER TABLE t */ DO 2*/* ; DROP TABLE t */3', false],
+  ["SET STATEMENT lock_wait_timeout=1, sql_mode=' FOR ' FOR TRUNCATE t", true],
+  ['SET STATEMENT a=1 FOR SET STATEMENT b=1 FOR ALTER TABLE t FORCE', true],
+  ['SET STATEMENT a=1 FOR SELECT 1 FOR UPDATE', false],
+  ['SET STATEMENT a=1 FOR UPDATE t SET autocommit = 1', false],
+  ["SET autocommit='ON'", true],
+  ['SET `autocommit` = "on"', true],
+  ['SET autocommit = (1)', true],
+  ["SET autocommit='OFF'", false],
+  ['SET @`autocommit` = 1', false],
 ])('on MySQL, %j commits implicitly: %s', (sql, expected) => {
   expect([commitsImplicitly(sql, 'mysql'), commitsImplicitly(sql, 'postgres')]).toEqual([expected, false]);
 });

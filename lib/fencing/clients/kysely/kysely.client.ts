@@ -1,5 +1,6 @@
 import { LockOptionsError } from '../../../core/contract/errors.js';
 import { type WatchedTransaction, withHooks } from '../../transaction/client-adapter.js';
+import { checkInternals, UNWATCHED } from '../../transaction/internals.js';
 import type { StatementMonitor } from '../../transaction/statement.monitor.js';
 import {
   asClient,
@@ -10,6 +11,8 @@ import {
 } from '../../transaction/transaction-client.js';
 import { ignoreConnectionErrors } from '../pools/pg.client.js';
 import { warnAboutPostgresJs3 } from '../postgres-js.js';
+import { inspectKysely } from './kysely.inspection.js';
+import { compileRawQuery } from './raw-query.js';
 
 /**
  * Connects fenced transactions to Kysely.
@@ -28,17 +31,31 @@ export function kyselyTransactions<Client extends WithMethods<'transaction' | 'e
   const transactions: TransactionClient<TransactionOf<Client>> = {
     client,
     transaction: (work) => client.transaction().execute(work),
-    query(tx, sql) {
-      const query = { kind: 'RawNode', sqlFragments: [sql], parameters: [] };
-      return (tx as Methods<'executeQuery'>).executeQuery({ sql, parameters: [], query, queryId: { queryId: sql } });
-    },
+    query,
   };
-  return withHooks(transactions, { watch: watchKysely });
+  return withHooks(transactions, { watch: watchKysely, findConnection: findKyselyConnection, inspect: inspectKysely });
 }
 
 export async function watchKysely(tx: object, monitor: StatementMonitor): Promise<WatchedTransaction> {
-  const executor = (tx as Partial<Methods<'getExecutor', Methods<'provideConnection'>>>).getExecutor?.();
-  const connection = await executor?.provideConnection((provided: unknown) => Promise.resolve(provided));
-  monitor.watchConnection(connection, 'executeQuery', 'streamQuery');
+  monitor.watchConnection(await provideConnection(tx), 'executeQuery', 'streamQuery');
   return {};
+}
+
+/** Kysely hides the driver's connection, so the server closes it. */
+export async function findKyselyConnection(tx: object): Promise<unknown> {
+  const connection = await provideConnection(tx);
+  // The statement always fails, because it interrupts itself.
+  return connection && { destroy: () => Promise.allSettled([query(connection, 'KILL CONNECTION_ID()')]) };
+}
+
+async function provideConnection(tx: object): Promise<unknown> {
+  if (!checkInternals('Kysely', tx, ['getExecutor'], UNWATCHED)) return undefined;
+  const executor = (tx as Methods<'getExecutor', Methods<'provideConnection'>>).getExecutor();
+  if (!checkInternals('Kysely', executor, ['provideConnection'], UNWATCHED)) return undefined;
+  return await executor.provideConnection((provided: unknown) => Promise.resolve(provided));
+}
+
+/** @param target A transaction or its connection. */
+function query(target: unknown, sql: string): Promise<unknown> {
+  return (target as Methods<'executeQuery'>).executeQuery(compileRawQuery(sql));
 }

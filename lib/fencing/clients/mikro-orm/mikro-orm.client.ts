@@ -10,9 +10,9 @@ import {
   type WithMethods,
 } from '../../transaction/transaction-client.js';
 import { warnAfterCommit } from '../../transaction/transaction.errors.js';
-import { watchKnex } from '../knex.client.js';
+import { findKnexConnection, watchKnex } from '../knex.client.js';
 import { refuseLateQueries, releaseAfterFailedRollback } from '../kysely/controlled-transaction.js';
-import { watchKysely } from '../kysely/kysely.client.js';
+import { findKyselyConnection, watchKysely } from '../kysely/kysely.client.js';
 import { type Cleanup, findRequest, type RequestManager } from './mikro-orm.request.js';
 
 /** A transaction or savepoint. It comes from Knex in MikroORM 6, and from Kysely in 7. */
@@ -44,7 +44,12 @@ export function mikroOrmTransactions<Client extends WithMethods<'transactional'>
     flush: (tx) => (tx as Methods<'flush'>).flush(),
     isInTransaction: (except) => isInMikroOrmTransaction(em) && getRoot(em) !== getRoot(except),
   };
-  return withHooks(transactions, { watch: watchMikroOrm });
+  return withHooks(transactions, { watch: watchMikroOrm, findConnection });
+}
+
+function findConnection(tx: object): unknown {
+  const root = getRoot(tx);
+  return root && (hasMethods(root, 'getExecutor') ? findKyselyConnection : findKnexConnection)(root);
 }
 
 async function runTransaction(em: RequestManager, work: (tx: object) => Promise<unknown>): Promise<unknown> {

@@ -1,12 +1,18 @@
 import { warn } from '../../../core/util/warn.js';
+import { getFields } from '../../check/result-rows.js';
 import { hasMethods, type Methods } from '../../transaction/transaction-client.js';
+import { warnAboutQueryTimeout } from '../pools/pg.query-timeout.js';
 
 const inspected = new WeakSet<object>();
 
 /** Warns once if `client` is an `EntityManager` that cannot handle the timeouts of PostgreSQL. */
 export function inspectMikroOrm(client: object): void {
-  if (inspected.has(client) || !isMikroOrmWithoutListener(client)) return;
+  if (inspected.has(client) || !hasMethods(client, 'transactional', 'getDriver')) return;
   inspected.add(client);
+  const options = getFields((client as { config?: Methods<'get', unknown> }).config?.get('driverOptions'));
+  // MikroORM 6 takes the options of Knex, and 7 those of pg.
+  warnAboutQueryTimeout('MikroORM', options['connection'] ?? options);
+  if (!isMikroOrmWithoutListener(client)) return;
   warn(
     'SQL',
     'This version of MikroORM ends the process when the server closes a connection, for example after an idle timeout. ' +
@@ -15,7 +21,6 @@ export function inspectMikroOrm(client: object): void {
 }
 
 function isMikroOrmWithoutListener(client: object): boolean {
-  if (!hasMethods(client, 'transactional', 'getDriver')) return false;
   const connection = (client as Methods<'getDriver', Methods<'getConnection', unknown>>).getDriver().getConnection();
   return hasMethods(connection, 'createKyselyDialect', 'mapOptions') && !hasMethods(connection, 'handlePoolErrors');
 }

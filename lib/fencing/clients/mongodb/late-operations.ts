@@ -3,9 +3,10 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { ClientSession } from 'mongodb';
-import { intercept } from '../../transaction/intercept.js';
-import { createLateQueryError } from '../../transaction/transaction.errors.js';
 import { warnAtCallSite } from '../../check/warn-at-call-site.js';
+import { intercept } from '../../transaction/intercept.js';
+import { checkInternals } from '../../transaction/internals.js';
+import { createLateQueryError } from '../../transaction/transaction.errors.js';
 
 /** One run of a transaction's callback. */
 interface Run {
@@ -58,6 +59,9 @@ function refuseLateUse(session: ClientSession): void {
     // The driver calls this before a write. A repeated commit would then miss its transaction, and the callback would run again.
     incrementTransactionNumber: () => undefined,
   };
+  const consequence = 'an operation that is not awaited can write outside the transaction';
+  checkInternals('mongodb', session, [...Object.keys(lateMethods), 'hasEnded'], consequence);
+  if (!checkInternals('mongodb', Object.getPrototypeOf(session), ['serverSession'], consequence)) return;
   for (const [name, whenLate] of Object.entries(lateMethods)) {
     intercept(session, name, (args, proceed) => {
       if (isLateTask(session)) return whenLate();

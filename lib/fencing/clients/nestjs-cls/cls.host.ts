@@ -9,10 +9,11 @@
  */
 
 import { getCaller, getLeaseScope, type LeaseScope, runAsCaller } from '../../../core/lease/current-lease.js';
-import { isInherited, type TransactionOrigin } from '../../transaction/transaction-scopes.js';
 import { warnAtCallSite } from '../../check/warn-at-call-site.js';
 import { clientScopes } from '../../transaction/current-transaction.js';
+import { checkInternals } from '../../transaction/internals.js';
 import { hasMethods, type Methods } from '../../transaction/transaction-client.js';
+import { isInherited, type TransactionOrigin } from '../../transaction/transaction-scopes.js';
 
 type Host = Methods<'withTransaction' | 'withoutTransaction' | 'isTransactionActive', unknown>;
 type Work = () => unknown;
@@ -36,7 +37,11 @@ export function isTransactionHost(candidate: unknown): candidate is Host {
 export function separateTransactions(txHost: object): void {
   const prototype = Object(Object.getPrototypeOf(txHost)) as object;
   // A mock has no such prototype.
-  if (changedHosts.has(txHost) || !('tx' in prototype) || !hasMethods(prototype, 'withoutTransaction')) return;
+  const isMock =
+    prototype.constructor.name !== 'TransactionHost' && !('tx' in prototype && 'withoutTransaction' in prototype);
+  if (changedHosts.has(txHost) || isMock) return;
+  const consequence = "an event handler can join its publisher's transaction, even after that has ended";
+  if (!checkInternals('@nestjs-cls/transactional', prototype, ['tx', 'withoutTransaction'], consequence)) return;
   changedHosts.add(txHost);
   const host = txHost as Host;
   const [isActive, withTransaction] = [host.isTransactionActive.bind(host), host.withTransaction.bind(host)];

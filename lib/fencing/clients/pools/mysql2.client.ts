@@ -19,6 +19,8 @@ export function mysql2Transactions<Client extends { getConnection(): Promise<unk
   );
   return createPoolClient(
     client,
+    // With `sql_mode=ORACLE`, BEGIN starts a compound statement.
+    'START TRANSACTION',
     () => client.getConnection(),
     (connection) => connection.destroy(),
   );

@@ -16,6 +16,7 @@ export function pgTransactions<Client extends WithMethods<'connect'> & { readonl
   ignoreConnectionErrors(pool);
   return createPoolClient(
     client,
+    'BEGIN',
     () => client.connect(),
     (connection) => connection.release(true),
   );

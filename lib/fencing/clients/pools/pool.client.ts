@@ -7,6 +7,7 @@ export type PooledConnection = Methods<'query'> & Methods<'release' | 'destroy',
 
 export function createPoolClient<Tx>(
   client: object,
+  begin: string,
   connect: () => Promise<PooledConnection>,
   destroy: (connection: PooledConnection) => void,
 ): TransactionClient<Tx> {
@@ -15,7 +16,7 @@ export function createPoolClient<Tx>(
     async transaction(work) {
       const connection = await connect();
       try {
-        await connection.query('BEGIN');
+        await connection.query(begin);
         await work(connection as Tx);
         await connection.query('COMMIT');
         connection.release();
@@ -29,7 +30,7 @@ export function createPoolClient<Tx>(
     },
     query: (tx, sql) => (tx as PooledConnection).query(sql),
   };
-  return withHooks(transactions, { watch });
+  return withHooks(transactions, { watch, findConnection: (tx) => tx });
 }
 
 function watch(connection: object, monitor: StatementMonitor): WatchedTransaction {

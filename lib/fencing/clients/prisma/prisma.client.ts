@@ -1,7 +1,9 @@
 import { setImmediate } from 'node:timers/promises';
+import { LockUsageError } from '../../../core/contract/errors.js';
 import { withHooks } from '../../transaction/client-adapter.js';
 import {
   asClient,
+  hasMethods,
   type Methods,
   type TransactionClient,
   type TransactionOf,
@@ -16,14 +18,20 @@ import { watchPrisma } from './prisma.view.js';
  */
 export const PRISMA_OPTIONS = { timeout: 2 ** 31 - 1, maxWait: 30_000 };
 
+const PRISMA_8 =
+  'Prisma 8 is not supported, because it has no $transaction(). Use Prisma 7, or implement TransactionClient';
+
 /** Connects fenced transactions to a `PrismaClient`. They ignore its `timeout` and `maxWait` options. */
 export function prismaTransactions<Client extends WithMethods<'$transaction' | '$queryRawUnsafe'>>(
   prisma: Client,
 ): TransactionClient<TransactionOf<Client>> {
-  const client = asClient<'$transaction' | '$queryRawUnsafe'>(prisma, 'a PrismaClient', '$queryRawUnsafe');
+  const client = asClient<'$transaction' | '$queryRawUnsafe'>(prisma, `a PrismaClient. ${PRISMA_8}`, '$queryRawUnsafe');
   const transactions: TransactionClient<TransactionOf<Client>> = {
     client,
-    transaction: (work) => client.$transaction(work, PRISMA_OPTIONS),
+    transaction: (work) =>
+      hasMethods(client, '$transaction')
+        ? client.$transaction(work, PRISMA_OPTIONS)
+        : Promise.reject(new LockUsageError(`${PRISMA_8}.`)),
     query: queryPrisma,
   };
   return withHooks(transactions, { watch: watchPrisma, canQueryClient: true });

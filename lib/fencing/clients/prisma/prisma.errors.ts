@@ -42,6 +42,8 @@ export function decodePrismaError(error: unknown): ClientError | undefined {
   const socketCode = PRISMA_CODES[String(kind)] ?? PRISMA_CODES[String(code ?? errorCode)];
   if (socketCode !== undefined) return { code: socketCode, message };
   if (code === 'P2024') return { code, message, diagnosis: POOL_TIMEOUT };
-  // The transaction could not start in time, or Prisma has ended it.
-  return code === 'P2028' ? { code: 'CONNECTION_CLOSED', message, diagnosis: POOL_TIMEOUT } : undefined;
+  if (code !== 'P2028') return undefined;
+  // The transaction could not start in time, has expired, or has been rolled back by the watchdog.
+  const isBackInPool = !String(message).includes('rolled back');
+  return { code: 'CONNECTION_CLOSED', message, diagnosis: POOL_TIMEOUT, isBackInPool };
 }

@@ -1,4 +1,6 @@
 import { warn } from '../../../core/util/warn.js';
+import { getFields } from '../../check/result-rows.js';
+import { warnAboutQueryTimeout } from '../pools/pg.query-timeout.js';
 
 const inspected = new WeakSet<object>();
 
@@ -6,6 +8,8 @@ const inspected = new WeakSet<object>();
 export function inspectPrisma(client: object): void {
   if (inspected.has(client)) return;
   inspected.add(client);
+  const { adapter } = getFields(getFields(client)['_engineConfig']);
+  warnAboutQueryTimeout('Prisma', getFields(adapter)['config']);
   if (!isPrisma6WithoutEngine(client)) return;
   warn(
     'SQL',

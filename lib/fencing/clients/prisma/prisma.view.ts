@@ -1,15 +1,30 @@
 import type { WatchedTransaction } from '../../transaction/client-adapter.js';
 import type { Method } from '../../transaction/intercept.js';
+import { checkInternals } from '../../transaction/internals.js';
 import type { StatementMonitor } from '../../transaction/statement.monitor.js';
 import { getSql } from '../../transaction/transaction-control.js';
 import { NestedTransactions } from './nested.transactions.js';
 import { resendSkippedQueries } from './prisma.batches.js';
 import { watchExtensions } from './prisma.extensions.js';
 
+/** The private members that the other files of this folder use. */
+const INTERNALS = [
+  '_requestHandler.dataloader.request',
+  '_originalClient._request',
+  '_extensions.isEmpty',
+  '_createPrismaPromise',
+  '_engine.transaction',
+];
 const PRISMA_RAW_METHODS = new Set<unknown>(['$queryRaw', '$queryRawUnsafe', '$executeRaw', '$executeRawUnsafe']);
 
 /** Prisma does not expose its connection. Only raw SQL and nested transactions can end the transaction. */
 export function watchPrisma(tx: object, monitor: StatementMonitor): WatchedTransaction {
+  checkInternals(
+    'Prisma',
+    tx,
+    INTERNALS,
+    'a query can be skipped or leave the transaction, and a closed connection can stay in use',
+  );
   const nested = new NestedTransactions(() => monitor.refuse());
   return { view: createPrismaView(tx, monitor, nested), afterCallback: () => nested.stop() };
 }

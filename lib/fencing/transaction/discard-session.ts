@@ -1,0 +1,24 @@
+import { warn } from '../../core/util/warn.js';
+import type { ClientError } from '../check/fence.diagnosis.js';
+import { hasMethods, type Methods } from './transaction-client.js';
+import { isClosedConnection } from './transaction.errors.js';
+
+/**
+ * Keeps a read-only session of MySQL or MariaDB out of the pool, or warns if that is not possible.
+ *
+ * @param connection The result of the adapter's `findConnection`.
+ * @param error Why the session could not be restored.
+ */
+export async function discardSession(connection: unknown, error: ClientError): Promise<void> {
+  if (isClosedConnection(error) && !error.isBackInPool) return;
+  if (hasMethods(connection, 'destroy')) {
+    await (connection as Methods<'destroy'>).destroy();
+    return;
+  }
+  warn(
+    'SQL',
+    'A fenced transaction could not restore the session of its connection, which may stay read-only in the pool. Reconnect the ' +
+      'database client. If the client has its own timeout for transactions, turn that off.',
+    String(error.message),
+  );
+}

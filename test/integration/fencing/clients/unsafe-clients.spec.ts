@@ -1,0 +1,134 @@
+import type * as kysely from 'kysely';
+import pg from 'pg';
+import * as fencing from '../../../../lib/fencing/index.js';
+import { captureWarnings } from '../../../support/capture-warnings.js';
+import { IS_FULL_RUN } from '../../../support/rounds.js';
+import { createLocker } from '../fencing.fixture.js';
+import { installClient, listClients, useBank } from './bank.fixture.js';
+import { importFrom, openClient } from './open-client.mjs';
+
+const bank = useBank('postgres');
+const warnings = captureWarnings();
+
+async function runTwice(client: fencing.AnyTransactionClient, close?: () => Promise<unknown>): Promise<void> {
+  const lease = await createLocker().acquire('key');
+  try {
+    for (let i = 0; i < 2; i++) await fencing.fencedTransaction(client, lease, () => Promise.resolve());
+  } finally {
+    await close?.();
+  }
+}
+
+it.each(listClients('postgres'))('the tested version of %s causes no warning', async (name) => {
+  const client = await openClient(name, bank.url, 1);
+  await runTwice(client.transactions, client.close);
+  expect(warnings).toEqual([]);
+});
+
+describe("pg's query_timeout", () => {
+  const warningFor = (name: string): unknown =>
+    expect.stringMatching(`^NESTJS_LOCKED_SQL .*query_timeout.*unsafe with ${name}.*statement_timeout`);
+
+  afterEach(() => Object.assign(pg.defaults, { query_timeout: false }));
+
+  it.each([
+    ['Drizzle', true],
+    ['Knex', true],
+    ['the plain driver', false],
+    ['Kysely', false],
+    ['Sequelize', false],
+  ])('with %s causes one warning: %s', async (name, warns) => {
+    pg.defaults.query_timeout = 20_000;
+    const client = await openClient(name, bank.url, 1);
+    await runTwice(client.transactions, client.close);
+    expect(warnings).toEqual(warns ? [warningFor(name)] : []);
+  });
+
+  it('causes a warning with MikroORM', async () => {
+    const { MikroORM } = await import('@mikro-orm/postgresql');
+    const driverOptions = { connection: { query_timeout: 20_000 } };
+    const orm = await MikroORM.init({ clientUrl: bank.url, driverOptions, discovery: { warnWhenNoEntities: false } });
+    await runTwice(fencing.mikroOrmTransactions(orm.em), () => orm.close());
+    expect(warnings).toEqual([warningFor('MikroORM')]);
+  });
+
+  if (IS_FULL_RUN) {
+    it('causes a warning with Prisma', async () => {
+      const client = await openClient('Prisma', `${bank.url}?query_timeout=20000`, 1);
+      await runTwice(client.transactions, client.close);
+      expect(warnings).toEqual([warningFor('Prisma')]);
+    });
+  }
+});
+
+describe('an imitation of a future version that lacks an internal member', () => {
+  const hide = (tx: object, member: string): object =>
+    new Proxy(
+      {},
+      {
+        get(_, name) {
+          const value: unknown = name === member ? undefined : Reflect.get(tx, name);
+          return typeof value === 'function' && name !== 'constructor' ? (value.bind(tx) as unknown) : value;
+        },
+      },
+    );
+
+  it.each([
+    ['Drizzle', 'session'],
+    ['Kysely', 'getExecutor'],
+    ['Knex', 'client'],
+    ['Sequelize', 'connection'],
+    ['Sequelize', 'savepoints'],
+    ...(IS_FULL_RUN
+      ? [
+          ['Prisma', '_requestHandler'],
+          ['Prisma', '_originalClient'],
+          ['Prisma', '_createPrismaPromise'],
+        ]
+      : []),
+  ])('of %s, `%s`, commits with one warning', async (name, member) => {
+    const { transactions, close } = await openClient(name, bank.url, 1);
+    let real: object;
+    await runTwice(
+      {
+        ...transactions,
+        transaction: (work) => transactions.transaction((tx) => work(hide((real = tx), member))),
+        query: (_, sql) => transactions.query(real, sql),
+      } satisfies fencing.TransactionClient,
+      close,
+    );
+    expect(warnings).toEqual([
+      expect.stringMatching(`^NESTJS_LOCKED_FENCING This version of ${name} has no .${member}.*unsafe`),
+    ]);
+  });
+
+  it('of nestjs-cls causes a warning, unlike a mock', () => {
+    const mock = { tx: {}, withTransaction: () => undefined, isTransactionActive: () => false };
+    const base = fencing.pgTransactions(new pg.Pool());
+    fencing.clsTransactions(mock, base);
+    expect(warnings).toEqual([]);
+    class TransactionHost {
+      withoutTransaction(): void {}
+    }
+    fencing.clsTransactions(Object.assign(new TransactionHost(), mock), base);
+    expect(warnings).toEqual([expect.stringMatching(/version of @nestjs-cls.transactional has no `tx`.*unsafe/)]);
+  });
+});
+
+it('says that an imitation of Prisma 8 is not supported', async () => {
+  const prisma8 = { orm: {}, sql: {}, transaction: () => undefined };
+  expect(() => fencing.prismaTransactions(prisma8 as never)).toThrow(/Prisma 8 is not supported/);
+  const withRawQueries = fencing.prismaTransactions({ $queryRawUnsafe: () => undefined } as never);
+  await expect(runTwice(withRawQueries)).rejects.toThrow(/Prisma 8 is not supported/);
+});
+
+if (IS_FULL_RUN) {
+  it('warns once about a version of Kysely that sends queries after its ROLLBACK', async () => {
+    await installClient('clients');
+    const { Kysely, PostgresDialect } = (await importFrom('clients', 'kysely')) as typeof kysely;
+    const pool = new pg.Pool({ connectionString: bank.url });
+    const db = new Kysely({ dialect: new PostgresDialect({ pool }) });
+    await runTwice(fencing.kyselyTransactions(db, pool), () => pool.end());
+    expect(warnings).toEqual([expect.stringMatching(/^NESTJS_LOCKED_SQL This version of Kysely is unsafe.*0\.29\.10/)]);
+  }, 600_000);
+}
