@@ -106,3 +106,8 @@ export function buildMysqlRead(table: string, fences: readonly FencingToken[], {
     .map((select) => (locks ? `${select} FOR UPDATE` : select));
   return selects.length === 1 ? selects.join() : `(${selects.join(') UNION ALL (')})`;
 }
+
+/** Makes one statement of several on MariaDB. It stops at the first error. */
+export function buildCompound(statements: readonly string[]): string {
+  return `BEGIN NOT ATOMIC ${statements.join('; ')}; END`;
+}

@@ -4,8 +4,9 @@ export const getFields = (value: unknown): Fields => Object(value) as Fields;
 
 /** Returns the rows of a result that has the form `rows`, `{ rows }` or `[rows, fields]`. */
 export function getRows(result: unknown): Fields[] {
-  const outer = getFields(result)['rows'] ?? result;
-  const rows: unknown = Array.isArray(outer) && Array.isArray(outer[0]) ? outer[0] : outer;
+  let rows = getFields(result)['rows'] ?? result;
+  // A compound statement adds a level.
+  while (Array.isArray(rows) && Array.isArray(rows[0])) rows = rows[0];
   return Array.isArray(rows) ? rows.map(getFields) : [];
 }
 

@@ -13,7 +13,7 @@ import {
 import { createConnectionView } from './pools/connection.view.js';
 import { ignoreConnectionErrors } from './pools/pg.client.js';
 import { warnAboutQueryTimeout } from './pools/pg.query-timeout.js';
-import { isPostgresJs3, watchPostgresJs } from './postgres-js.js';
+import { isPostgresJs, isPostgresJs3, watchPostgresJs } from './postgres-js.js';
 
 /** Connects fenced transactions to a Drizzle database that uses a pool. */
 export function drizzleTransactions<Client extends WithMethods<'transaction' | 'execute'>>(
@@ -33,6 +33,8 @@ export function drizzleTransactions<Client extends WithMethods<'transaction' | '
     query: (tx, sql) => (tx as Methods<'execute'>).execute(sql),
   };
   return withHooks(transactions, {
+    acceptsCompounds: true,
+    reportsReplies: !isPostgresJs($client),
     watch: watchDrizzle,
     findConnection,
     inspect: (tx) => warnAboutQueryTimeout('Drizzle', findConnection(tx)),

@@ -26,6 +26,8 @@ export function knexTransactions<Client extends WithMethods<'transaction' | 'raw
     },
   };
   return withHooks(transactions, {
+    acceptsCompounds: true,
+    reportsReplies: true,
     watch: watchKnex,
     findConnection: findKnexConnection,
     inspect: async (tx) => warnAboutQueryTimeout('Knex', await findKnexConnection(tx)),

@@ -7,9 +7,13 @@ import { hasMethods } from '../transaction/transaction-client.js';
 
 const warnedPools = new WeakSet<object>();
 
+export function isPostgresJs(pool: unknown): boolean {
+  return hasMethods(pool, 'unsafe');
+}
+
 /** Version 3 of `postgres`, which has no `stats`, sends the rest of a closed transaction on a new connection, unfenced. */
 export function isPostgresJs3(pool: unknown): boolean {
-  return hasMethods(pool, 'unsafe') && !('stats' in (pool as object));
+  return isPostgresJs(pool) && !('stats' in (pool as object));
 }
 
 export function warnAboutPostgresJs3(pool: object): void {

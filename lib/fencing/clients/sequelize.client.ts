@@ -32,6 +32,8 @@ export function sequelizeTransactions<Client extends WithMethods<'transaction' |
     query: (tx, sql) => client.query(sql, { transaction: Object.assign(tx as object, { finished: undefined }) }),
   };
   return withHooks(transactions, {
+    acceptsCompounds: true,
+    reportsReplies: true,
     watch: watchSequelize,
     findConnection: (tx: SequelizeTransaction) => tx.connection,
   });

@@ -1,14 +1,14 @@
 import type { LeaseSet } from '../../core/lease/lease-set.js';
 import type { Lease } from '../../core/lease/lease.js';
-import type { SqlEngine } from '../../sql-common/engine.js';
+import { buildCompound } from '../check/fence.upsert.js';
 import { CallbackRunner } from './callback.runner.js';
 import type { AdaptedClient } from './client-adapter.js';
 import { confirmCommit } from './commit-confirmation.js';
 import { decideCommit } from './commit-decision.js';
-import type { Query, RaisedFences, Statements } from './dialects.js';
+import type { Dialect, Query, RaisedFences, Send, Statements } from './dialects.js';
 import { discardSession } from './discard-session.js';
 import { StatementMonitor } from './statement.monitor.js';
-import { runInTransaction } from './transaction-client.js';
+import { runInTransaction, type TransactionClient } from './transaction-client.js';
 import { createEndedError, warnAfterCommit } from './transaction.errors.js';
 
 interface Outcome<T> {
@@ -27,7 +27,7 @@ export class TransactionAttempt<Tx, T> {
 
   constructor(
     private readonly adapted: AdaptedClient<Tx>,
-    private readonly engine: SqlEngine,
+    private readonly dialect: Dialect,
     private readonly statements: Statements,
     private readonly lease: Lease | LeaseSet,
     private readonly work: (tx: Tx) => Promise<T>,
@@ -36,13 +36,7 @@ export class TransactionAttempt<Tx, T> {
   /** Returns the result of the callback only if the transaction has committed under the lease. */
   async execute(): Promise<T> {
     try {
-      const { result, fences, monitor } = await runInTransaction(this.adapted.client, (tx) =>
-        this.#runInside(tx),
-      ).catch((error: unknown) => {
-        if (!this.#ownCommit) throw error;
-        warnAfterCommit(error);
-        return this.#ownCommit;
-      });
+      const { result, fences, monitor } = await this.#runTransaction();
       const decision = decideCommit(monitor);
       if (decision === 'ask the server') monitor.settle(await confirmCommit(this.adapted, fences, this.lease));
       else monitor.settle(decision === 'committed');
@@ -53,46 +47,89 @@ export class TransactionAttempt<Tx, T> {
     }
   }
 
-  /**
-   * On MySQL and MariaDB, this also ends the transaction. The client releases the connection right after its own COMMIT
-   * or ROLLBACK, too early to restore the session, and the timeouts must stay in force until the transaction has ended.
-   */
-  async #runInside(tx: Tx): Promise<Outcome<T>> {
-    this.#runner?.finish();
-    const monitor = new StatementMonitor(this.adapted.client, this.engine);
-    const runner = (this.#runner = new CallbackRunner(this.adapted, tx, monitor, this.lease));
-    const query: Query = (sql) => this.adapted.client.query(tx, sql);
+  async #runTransaction(): Promise<Outcome<T>> {
+    const { client, adapter } = this.adapted;
+    const { pool } = adapter;
     const { session } = this.statements;
-    const restore = async (): Promise<void> => {
-      for (const sql of session?.restore ?? []) await query(sql);
-    };
-    const connection: unknown = session && (await this.adapted.adapter.findConnection?.(tx as object));
+    const starter: Pick<TransactionClient<Tx>, 'transaction'> = pool
+      ? { transaction: (work) => pool.run((connection) => work(connection as Tx), session?.reset) }
+      : client;
     try {
-      if (session) await query(session.apply);
+      return await runInTransaction(starter, (tx) => this.#runInside(tx, pool ? undefined : session?.restore));
+    } catch (error) {
+      if (!this.#ownCommit) throw error;
+      warnAfterCommit(error);
+      return this.#ownCommit;
+    }
+  }
+
+  /**
+   * @param restore If set, this also ends the transaction, and then restores the session. The client releases the connection
+   * right after its own COMMIT or ROLLBACK, too early for that, and the timeouts must apply until the transaction has ended.
+   */
+  async #runInside(tx: Tx, restore: readonly string[] | undefined): Promise<Outcome<T>> {
+    const { client, adapter } = this.adapted;
+    this.#runner?.finish();
+    const monitor = new StatementMonitor(client, this.dialect.engine, adapter.reportsReplies === true);
+    const runner = (this.#runner = new CallbackRunner(this.adapted, tx, monitor, this.lease));
+    const connection: unknown = restore && (await adapter.findConnection?.(tx as object));
+    try {
       monitor.refuseManualEnd(tx);
-      const fences = await this.statements.raise(query);
+      const fences = await this.#raiseFences(tx);
       this.hasPassedCheck = true;
       const outcome = { result: await runner.run(this.work, fences), fences, monitor };
-      if (!session) return outcome;
-      monitor.advance('closing');
-      await query('COMMIT');
-      this.#ownCommit = outcome;
-      // After an error or any other answer, `execute` asks again.
-      if (decideCommit(monitor) === 'committed' || (await fences.hasCommitted(query))) monitor.settle(true);
-      await restore();
+      if (restore) await this.#commitAndRestore(tx, outcome, restore);
       return outcome;
     } catch (error) {
       monitor.advance('closing');
       if (!this.#ownCommit) monitor.settle(false);
-      // ROLLBACK fails on a closed connection. Restoring autocommit without it would commit an open transaction.
-      try {
-        if (session) await query('ROLLBACK').then(restore);
-      } catch (cause) {
-        await discardSession(connection, this.adapted.adapter.decodeError(cause));
-      }
+      if (restore) await this.#rollBackAndRestore(tx, connection, restore);
       throw error;
     } finally {
       monitor.advance('handed back');
     }
+  }
+
+  /** The first statements of the check are sent together with the session's settings, and on a pool with BEGIN. */
+  #raiseFences(tx: Tx): Promise<RaisedFences> {
+    const { pool } = this.adapted.adapter;
+    const { session } = this.statements;
+    const send: Send = (statements) => this.#send(tx, statements);
+    let isFirst = true;
+    return this.statements.raise((check) => {
+      if (!isFirst) return send(check);
+      isFirst = false;
+      const statements = session ? [session.apply, ...check] : check;
+      return pool ? pool.begin(tx as object, statements, send) : send(statements);
+    });
+  }
+
+  async #commitAndRestore(tx: Tx, outcome: Outcome<T>, restore: readonly string[]): Promise<void> {
+    const { monitor, fences } = outcome;
+    const query: Query = (sql) => this.adapted.client.query(tx, sql);
+    monitor.advance('closing');
+    await query('COMMIT');
+    this.#ownCommit = outcome;
+    // After an error or any other answer, `execute` asks again.
+    if (decideCommit(monitor) === 'committed' || (await fences.hasCommitted(query))) monitor.settle(true);
+    await this.#send(tx, restore);
+  }
+
+  async #rollBackAndRestore(tx: Tx, connection: unknown, restore: readonly string[]): Promise<void> {
+    try {
+      // Without this, restoring autocommit would commit an open transaction.
+      await this.adapted.client.query(tx, 'ROLLBACK');
+      await this.#send(tx, restore);
+    } catch (error) {
+      await discardSession(connection, this.adapted.adapter.decodeError(error));
+    }
+  }
+
+  async #send(tx: Tx, statements: readonly string[]): Promise<unknown> {
+    const { client, adapter } = this.adapted;
+    const messages = this.dialect.hasCompounds && adapter.acceptsCompounds ? [buildCompound(statements)] : statements;
+    let result: unknown;
+    for (const sql of messages) result = await client.query(tx, sql);
+    return result;
   }
 }

@@ -30,7 +30,8 @@ export class CallbackRunner<Tx> {
       const result = await this.#call(work);
       await this.adapted.client.flush?.(this.tx);
       monitor.expectCheck(fences.openCheck);
-      await this.#assertOpen(fences);
+      if (await monitor.acceptLastStatement(getTimeoutMs(this.lease))) this.lease.assertHeld();
+      else await this.#assertOpen(fences);
       // If a query that was not awaited has aborted the transaction, the client should not run its commit hooks.
       if (monitor.seesStatements && !monitor.endsWithCheck) await this.#assertOpen(fences);
       if (monitor.refusal) throw monitor.refusal;

@@ -2,6 +2,7 @@
 
 import type { SqlEngine } from '../../sql-common/engine.js';
 import type { ClientError } from '../check/fence.diagnosis.js';
+import type { Send } from './dialects.js';
 import type { StatementMonitor } from './statement.monitor.js';
 import { runInTransaction, type TransactionClient } from './transaction-client.js';
 
@@ -13,6 +14,18 @@ export interface WatchedTransaction {
   afterCallback?(): Promise<void>;
   /** Called once the outcome is known. */
   finish?(hasCommitted: boolean): void;
+}
+
+/** A driver's pool, whose transactions this library begins and ends itself. */
+export interface PoolControl {
+  /**
+   * Like the client's `transaction`, but `work` sends BEGIN.
+   *
+   * @param reset Runs after COMMIT or ROLLBACK, before the connection returns to the pool. The caller need not wait for it.
+   */
+  run(work: (connection: object) => Promise<unknown>, reset: string | undefined): Promise<void>;
+  /** Sends BEGIN and then the statements, in as few messages as possible. Returns the result of the last one. */
+  begin(connection: object, statements: readonly string[], send: Send): Promise<unknown>;
 }
 
 export interface ClientAdapter {
@@ -40,6 +53,11 @@ export interface ClientAdapter {
   ) => (() => void) | undefined;
   /** Whether `client` also works as a `tx`, outside a transaction and on the same database. */
   readonly canQueryClient?: boolean;
+  /** Whether `query` may receive a compound statement of MariaDB. */
+  readonly acceptsCompounds?: boolean;
+  /** Whether the watched connection sends each statement immediately, and reports the server's reply to it. */
+  readonly reportsReplies?: boolean;
+  readonly pool?: PoolControl | undefined;
   /** Whether the transactions run through a transaction host, which gives them to the rest of the application. */
   readonly usesHost?: boolean;
 }
@@ -71,7 +89,9 @@ export function getHooks(client: object): Partial<ClientAdapter> {
   return {
     ...builtIn.hooks,
     // The application's method may choose another database.
-    ...(isReplaced('transaction') && { canQueryClient: false }),
+    ...(isReplaced('transaction') && { canQueryClient: false, pool: undefined }),
+    // The application's method expects one statement at a time.
+    ...(isReplaced('query') && { acceptsCompounds: false, pool: undefined }),
   };
 }
 

@@ -1,9 +1,11 @@
 /*
- * Decides whether a fenced transaction has committed.
+ * Decides whether a fenced transaction needs the open check, and whether it has committed.
  *
  * COMMIT also succeeds in a transaction that the server has already rolled back, and most clients do not report that. The
  * open check runs before it, but a query that the callback did not await can still fail between the two.
  */
+
+import type { SqlEngine } from '../../sql-common/engine.js';
 
 /** What is known once COMMIT has returned without an error. */
 export interface CommitEvidence {
@@ -11,7 +13,7 @@ export interface CommitEvidence {
   readonly hasCommitted: boolean | undefined;
   /** Whether the monitor sees every statement on the connection. */
   readonly seesStatements: boolean;
-  /** Whether the last statement that it saw was the open check. */
+  /** Whether the last statement that it saw was the open check, or has replaced it. */
   readonly endsWithCheck: boolean;
 }
 
@@ -22,4 +24,26 @@ export function decideCommit({
 }: CommitEvidence): 'committed' | 'rolled back' | 'ask the server' {
   if (hasCommitted !== undefined) return hasCommitted ? 'committed' : 'rolled back';
   return seesStatements && endsWithCheck ? 'committed' : 'ask the server';
+}
+
+/** What is known about the callback's statements, one turn of the event loop after it has returned. */
+export interface StatementEvidence {
+  /** Whether the client shows each statement and its reply to the monitor. */
+  readonly seesReplies: boolean;
+  /** Whether each one was a single SELECT, INSERT, UPDATE, DELETE or WITH. CALL, for example, can roll back and succeed. */
+  readonly hasOnlyLoneQueries: boolean;
+  /** The number of statements that have failed, or are still running. */
+  readonly unconfirmedCount: number;
+  /** Whether the callback returned in the turn of the last reply. While it waits for something else, the connection can close. */
+  readonly returnedWithReply: boolean;
+  readonly replyAgeMs: number;
+  readonly endsWithWrite: boolean;
+}
+
+/** Whether the callback's last statement has just shown what the open check would show. */
+export function replacesOpenCheck(evidence: StatementEvidence, engine: SqlEngine, idleTimeoutMs: number): boolean {
+  const hasSucceeded = evidence.seesReplies && evidence.hasOnlyLoneQueries && evidence.unconfirmedCount === 0;
+  const isRecent = evidence.returnedWithReply && evidence.replyAgeMs < idleTimeoutMs / 2;
+  // After a rollback, PostgreSQL refuses every statement, but a session of MySQL or MariaDB refuses only writes.
+  return hasSucceeded && isRecent && (engine === 'postgres' || evidence.endsWithWrite);
 }

@@ -1,8 +1,9 @@
 import { warn } from '../../core/util/warn.js';
+import { buildCompound } from '../check/fence.upsert.js';
 import { getFirstRow } from '../check/result-rows.js';
 import type { AdaptedClient } from './client-adapter.js';
 import { createMysqlDialect, createPostgresDialect, createUnsupportedError, type Dialect } from './dialects.js';
-import { runInTransaction } from './transaction-client.js';
+import { runInTransaction, type TransactionClient } from './transaction-client.js';
 
 /** The function does not exist, is not supported, or the role may not call it. */
 const UNAVAILABLE_CODES = new Set<unknown>(['42883', '0A000', '42501']);
@@ -35,7 +36,10 @@ async function queryDialect<Tx>({ client, adapter }: AdaptedClient<Tx>): Promise
       const engine = /^\d/.test(version) ? 'mysql' : 'postgres';
       if (engine === 'postgres' && !version.startsWith('PostgreSQL')) throw createUnsupportedError();
       await adapter.inspect?.(tx as object, engine);
-      if (engine === 'mysql') return createMysqlDialect(version);
+      if (engine === 'mysql') {
+        const mayHaveCompounds = adapter.acceptsCompounds === true && /mariadb/i.test(version);
+        return createMysqlDialect(version, mayHaveCompounds && (await canReadCompound(client, tx)));
+      }
       // Fails outside a transaction.
       await client.query(tx, 'SAVEPOINT nestjs_locked');
       progress.isAskingForIds = true;
@@ -52,4 +56,10 @@ async function queryDialect<Tx>({ client, adapter }: AdaptedClient<Tx>): Promise
     );
     return createPostgresDialect(false);
   }
+}
+
+/** A proxy may refuse a compound statement, and a driver or a plugin may return its rows in another form. */
+async function canReadCompound<Tx>(client: TransactionClient<Tx>, tx: Tx): Promise<boolean> {
+  const [probe] = await Promise.allSettled([client.query(tx, buildCompound(["SELECT 'yes' AS answer"]))]);
+  return probe.status === 'fulfilled' && getFirstRow(probe.value)['answer'] === 'yes';
 }

@@ -6,12 +6,23 @@ import { getFirstRow, getRows } from '../check/result-rows.js';
 
 export type Query = (sql: string) => PromiseLike<unknown>;
 
+/** Runs statements in order, stops at the first error, and returns the result of the last one. */
+export type Send = (statements: readonly string[]) => Promise<unknown>;
+
+/** Settings that outlive the transaction, and must be restored before the connection returns to the pool. */
+interface SessionSettings {
+  readonly apply: string;
+  /** Restores them while the application can still send queries. */
+  readonly restore: readonly string[];
+  /** Restores them on a connection that nothing else uses. */
+  readonly reset: string;
+}
+
 /** The engine-specific steps of one fenced transaction. */
 export interface Statements {
   /** Runs the fencing check. */
-  raise(query: Query): Promise<RaisedFences>;
-  /** Settings that outlive the transaction, and must be restored before the connection returns to the pool. */
-  readonly session?: { readonly apply: string; readonly restore: readonly string[] };
+  raise(send: Send): Promise<RaisedFences>;
+  readonly session?: SessionSettings;
 }
 
 /** The questions that can be asked about a transaction once it has passed the fencing check. */
@@ -25,6 +36,8 @@ export interface RaisedFences {
 
 export interface Dialect {
   readonly engine: SqlEngine;
+  /** Whether the server runs compound statements, and the client returns their rows. */
+  readonly hasCompounds?: boolean;
   createStatements(table: string, fences: readonly FencingToken[], timeoutMs: number): Statements;
 }
 
@@ -43,9 +56,9 @@ export function createPostgresDialect(hasTransactionIds: boolean, usesTimeouts =
   return {
     engine: 'postgres',
     createStatements: (table, fences, timeoutMs) => ({
-      async raise(query) {
+      async raise(send) {
         const upsert = async (batch: readonly FencingToken[]) =>
-          getRows(await query(buildPostgresUpsert(table, batch, usesTimeouts ? timeoutMs : undefined, ...columns)));
+          getRows(await send([buildPostgresUpsert(table, batch, usesTimeouts ? timeoutMs : undefined, ...columns)]));
         return describe(await checkFences(fences, upsert));
       },
     }),
@@ -58,15 +71,15 @@ export function createPostgresDialect(hasTransactionIds: boolean, usesTimeouts =
  *
  * @param version The result of `SELECT version()`.
  */
-export function createMysqlDialect(version: string): Dialect {
+export function createMysqlDialect(version: string, hasCompounds: boolean): Dialect {
   return {
     engine: 'mysql',
+    hasCompounds,
     createStatements: (table, fences, timeoutMs) => ({
-      async raise(query) {
-        const row = await checkFences(fences, async (batch) => {
-          await query(buildMysqlUpsert(table, batch));
-          return getRows(await query(buildMysqlRead(table, batch)));
-        });
+      async raise(send) {
+        const row = await checkFences(fences, async (batch) =>
+          getRows(await send([buildMysqlUpsert(table, batch), buildMysqlRead(table, batch)])),
+        );
         return describeMysqlFences(table, fences.slice(0, 1), row);
       },
       session: createMysqlSession(version, timeoutMs),
@@ -88,7 +101,7 @@ function describeMysqlFences(table: string, fence: readonly FencingToken[], row:
   };
 }
 
-function createMysqlSession(version: string, timeoutMs: number): NonNullable<Statements['session']> {
+function createMysqlSession(version: string, timeoutMs: number): SessionSettings {
   const isMariadb = /mariadb/i.test(version);
   const seconds = Math.max(1, Math.ceil(timeoutMs / 1000));
   const readOnly = isMariadb && /^(10|11\.0)\./.test(version) ? 'tx_read_only' : 'transaction_read_only';
@@ -105,6 +118,7 @@ function createMysqlSession(version: string, timeoutMs: number): NonNullable<Sta
   const resets = settings.map(([name]) => `SESSION ${name} = @nestjs_locked_${name}`);
   return {
     apply: `SET ${settings.map(([name, value]) => `@nestjs_locked_${name} = @@SESSION.${name}, SESSION ${name} = ${value}`).join(', ')}`,
+    reset: `SET ${resets.join(', ')}`,
     // The client accepts queries until its own COMMIT or ROLLBACK. The chained transaction keeps them read-only until then.
     // Restoring autocommit would end it, so that comes first. MySQL cannot prepare START TRANSACTION.
     restore: [`SET ${resets.slice(0, -1).join(', ')}`, 'ROLLBACK AND CHAIN', `SET ${resets.slice(-1).join()}`],

@@ -30,7 +30,7 @@ export async function runFenced<Tx, T>(
 
   for (let attempt = 1; ; attempt++) {
     const statements = dialect.createStatements(table, listFences(lease, options.tick), getTimeoutMs(lease));
-    const transaction = new TransactionAttempt(adapted, dialect.engine, statements, lease, work);
+    const transaction = new TransactionAttempt(adapted, dialect, statements, lease, work);
     try {
       return await transaction.execute();
     } catch (error) {

@@ -1,8 +1,10 @@
 import { isPromise } from 'node:util/types';
 import type { LockUsageError } from '../../core/contract/errors.js';
 import type { SqlEngine } from '../../sql-common/engine.js';
+import { replacesOpenCheck } from './commit-decision.js';
 import { clientScopes } from './current-transaction.js';
-import { intercept } from './intercept.js';
+import { intercept, type Method } from './intercept.js';
+import { ReplyTracker } from './reply.tracker.js';
 import { hasMethods, type TransactionClient } from './transaction-client.js';
 import { commitsImplicitly, controlsTransaction, getSql } from './transaction-control.js';
 import { createEndedError, createLateQueryError } from './transaction.errors.js';
@@ -32,13 +34,16 @@ export class StatementMonitor {
   #resolveOutcome!: (hasCommitted: boolean) => void;
   #phase: Phase = 'open';
   #openCheck: string | undefined;
+  readonly #replies: ReplyTracker;
   readonly #undoAtEnd: (() => void)[] = [];
   readonly #undoAtFinish: (() => void)[] = [];
 
   constructor(
     readonly client: TransactionClient,
     readonly engine: SqlEngine,
+    seesReplies: boolean,
   ) {
+    this.#replies = new ReplyTracker(seesReplies);
     this.outcome = new Promise((resolve) => (this.#resolveOutcome = resolve));
   }
 
@@ -65,12 +70,14 @@ export class StatementMonitor {
   watchConnection(connection: unknown, ...names: [string, ...string[]]): void {
     if (!hasMethods(connection, names[0])) return;
     this.seesStatements = true;
-    for (const name of names) {
-      const undo = intercept(connection as object, name, (args, send) =>
-        this.#send(getSql(args[0]), () => send(...args)),
-      );
-      this.#undoAtEnd.push(undo);
-    }
+    for (const name of names)
+      this.#undoAtEnd.push(intercept(connection as object, name, (args, send) => this.#send(args, send)));
+    // A prepared statement does not run through those methods.
+    const undo = intercept(connection as object, 'prepare', (args, prepare) => {
+      this.#replies.markBypassed();
+      return prepare(...args);
+    });
+    this.#undoAtEnd.push(undo);
   }
 
   /**
@@ -106,6 +113,13 @@ export class StatementMonitor {
     this.#openCheck = sql;
   }
 
+  /** Lets the callback's last statement count as the open check if it can, and returns whether it does. */
+  async acceptLastStatement(idleTimeoutMs: number): Promise<boolean> {
+    const readEvidence = await this.#replies.waitOneTurn();
+    this.endsWithCheck = replacesOpenCheck(readEvidence(), this.engine, idleTimeoutMs);
+    return this.endsWithCheck;
+  }
+
   advance(phase: 'closing' | 'handed back'): void {
     this.#phase = phase;
   }
@@ -122,17 +136,18 @@ export class StatementMonitor {
     this.settle(false);
   }
 
-  #send(sql: string, send: () => unknown): unknown {
+  #send(args: unknown[], send: Method): unknown {
+    const sql = getSql(args[0]);
     const { isCallback } = this;
     const refusal = isCallback && this.refuseControl(sql);
     if (refusal) throw refusal;
     if (isCallback || !controlsTransaction(sql, this.engine)) {
       // A client may add a comment to the open check.
       this.endsWithCheck = this.#openCheck !== undefined && sql.includes(this.#openCheck);
-      return send();
+      return this.#replies.send(sql, args, send);
     }
     if (this.#phase === 'handed back') this.#end();
-    const reply = send();
+    const reply = send(...args);
     if (this.engine === 'postgres' && isPromise(reply)) void this.#readCommandTag(reply);
     return reply;
   }

@@ -77,7 +77,10 @@ export function asClient<Name extends string, Result = Promise<unknown>>(
 }
 
 /** Runs `work` in a transaction of the client, and returns its result only after the client has reported success. */
-export async function runInTransaction<Tx, T>(client: TransactionClient<Tx>, work: (tx: Tx) => Promise<T>): Promise<T> {
+export async function runInTransaction<Tx, T>(
+  client: Pick<TransactionClient<Tx>, 'transaction'>,
+  work: (tx: Tx) => Promise<T>,
+): Promise<T> {
   let outcome: Promise<T> | undefined;
   try {
     await client.transaction((tx) => (outcome = work(tx)));

@@ -42,6 +42,11 @@ export function needsSession(sql: string, engine: SqlEngine): boolean {
   return controlsTransaction(sql, engine) || listStatements(sql, engine).some((text) => NEEDS_SESSION.test(text));
 }
 
+/** Whether the SQL is a single query or change of rows, which cannot end a transaction without failing. */
+export function isLoneQuery(sql: string): boolean {
+  return /^\s*(?:SELECT|INSERT|UPDATE|DELETE|WITH)\b/i.test(sql) && !sql.trimEnd().slice(0, -1).includes(';');
+}
+
 function isMysql(engine: SqlEngine): boolean {
   return engine === 'mysql' || engine === 'mariadb';
 }
@@ -49,7 +54,7 @@ function isMysql(engine: SqlEngine): boolean {
 /** Splits SQL into statements, without their comments and quoted text, and with single spaces. Omits a lone query. */
 function listStatements(sql: string, engine: SqlEngine): string[] {
   // A bulk insert can have many megabytes.
-  if (/^\s*(?:SELECT|INSERT|UPDATE|DELETE|WITH)\b/i.test(sql) && !sql.trimEnd().slice(0, -1).includes(';')) return [];
+  if (isLoneQuery(sql)) return [];
   const opening = isMysql(engine)
     ? /['"`#]|--(?=\s|$)|\/\*(?:M?!\d*)?|\*\/(?!\*)/g
     : /['"`]|--|\/\*|(?<![\p{L}\w$])(?:[eE]'|\$(?:[\p{L}_][\p{L}\w]*)?\$)/gu;

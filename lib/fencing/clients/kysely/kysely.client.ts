@@ -10,7 +10,7 @@ import {
   type WithMethods,
 } from '../../transaction/transaction-client.js';
 import { ignoreConnectionErrors } from '../pools/pg.client.js';
-import { warnAboutPostgresJs3 } from '../postgres-js.js';
+import { isPostgresJs, warnAboutPostgresJs3 } from '../postgres-js.js';
 import { inspectKysely } from './kysely.inspection.js';
 import { compileRawQuery } from './raw-query.js';
 
@@ -33,7 +33,13 @@ export function kyselyTransactions<Client extends WithMethods<'transaction' | 'e
     transaction: (work) => client.transaction().execute(work),
     query,
   };
-  return withHooks(transactions, { watch: watchKysely, findConnection: findKyselyConnection, inspect: inspectKysely });
+  return withHooks(transactions, {
+    acceptsCompounds: true,
+    reportsReplies: !isPostgresJs(pool),
+    watch: watchKysely,
+    findConnection: findKyselyConnection,
+    inspect: inspectKysely,
+  });
 }
 
 export async function watchKysely(tx: object, monitor: StatementMonitor): Promise<WatchedTransaction> {

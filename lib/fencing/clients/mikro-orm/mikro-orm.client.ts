@@ -44,7 +44,12 @@ export function mikroOrmTransactions<Client extends WithMethods<'transactional'>
     flush: (tx) => (tx as Methods<'flush'>).flush(),
     isInTransaction: (except) => isInMikroOrmTransaction(em) && getRoot(em) !== getRoot(except),
   };
-  return withHooks(transactions, { watch: watchMikroOrm, findConnection });
+  return withHooks(transactions, {
+    acceptsCompounds: true,
+    reportsReplies: true,
+    watch: watchMikroOrm,
+    findConnection,
+  });
 }
 
 function findConnection(tx: object): unknown {

@@ -39,7 +39,7 @@ export function clsTransactions<Tx>(
     if (watched.view) transactionViews.set(tx, watched.view);
     return watched;
   };
-  return withHooks({ ...base, transaction, isInTransaction }, { ...hooks, watch, usesHost: true });
+  return withHooks({ ...base, transaction, isInTransaction }, { ...hooks, watch, usesHost: true, pool: undefined });
 }
 
 /** Outside a transaction, `txHost.tx` is the application's client. */

@@ -1,3 +1,4 @@
+import { getFields } from '../../check/result-rows.js';
 import {
   asClient,
   hasMethods,
@@ -5,6 +6,9 @@ import {
   type TransactionOf,
 } from '../../transaction/transaction-client.js';
 import { createPoolClient, type PooledConnection } from './pool.client.js';
+
+/** With `sql_mode=ORACLE`, and inside a compound statement, the word BEGIN starts a block. */
+const BEGIN = 'START TRANSACTION';
 
 /** Connects fenced transactions to a pool of `mysql2/promise`. */
 export function mysql2Transactions<Client extends { getConnection(): Promise<unknown> }>(
@@ -17,11 +21,12 @@ export function mysql2Transactions<Client extends { getConnection(): Promise<unk
     'a pool of mysql2/promise',
     'getConnection',
   );
-  return createPoolClient(
-    client,
-    // With `sql_mode=ORACLE`, BEGIN starts a compound statement.
-    'START TRANSACTION',
-    () => client.getConnection(),
-    (connection) => connection.destroy(),
-  );
+  const { waitForConnections, queueLimit } = getFields(getFields(getFields(pool)['pool'])['config']);
+  return createPoolClient(client, {
+    connect: () => client.getConnection(),
+    destroy: (connection) => connection.destroy(),
+    beginSql: BEGIN,
+    begin: (_, statements, send) => send([BEGIN, ...statements]),
+    limitsWaiting: waitForConnections !== true || queueLimit !== 0,
+  });
 }

@@ -1,4 +1,5 @@
 import type { EventEmitter } from 'node:events';
+import type { Send } from '../../transaction/dialects.js';
 import {
   asClient,
   hasMethods,
@@ -14,12 +15,21 @@ export function pgTransactions<Client extends WithMethods<'connect'> & { readonl
 ): TransactionClient<TransactionOf<Client>> {
   const client = asClient<'connect', Promise<PooledConnection>>(isPgPool(pool) && pool, 'a Pool of pg', 'connect');
   ignoreConnectionErrors(pool);
-  return createPoolClient(
-    client,
-    'BEGIN',
-    () => client.connect(),
-    (connection) => connection.release(true),
-  );
+  return createPoolClient(client, {
+    connect: () => client.connect(),
+    destroy: (connection) => connection.release(true),
+    beginSql: 'BEGIN',
+    begin,
+  });
+}
+
+/** Some test libraries keep a transaction open, and replace each BEGIN with a savepoint. */
+async function begin(connection: object, statements: readonly string[], send: Send): Promise<unknown> {
+  const isInTransaction = (connection as { getTransactionStatus?(): unknown }).getTransactionStatus?.() === 'T';
+  if (isInTransaction) return await send(['BEGIN', ...statements]);
+  const results = await send([['BEGIN', ...statements].join('; ')]);
+  // A single result means that such a library has replaced the whole message.
+  return Array.isArray(results) ? results.at(-1) : await send(statements);
 }
 
 /**

@@ -1,36 +1,58 @@
-import { type WatchedTransaction, withHooks } from '../../transaction/client-adapter.js';
+import { type PoolControl, type WatchedTransaction, withHooks } from '../../transaction/client-adapter.js';
 import type { StatementMonitor } from '../../transaction/statement.monitor.js';
 import type { Methods, TransactionClient } from '../../transaction/transaction-client.js';
 import { createConnectionView } from './connection.view.js';
 
 export type PooledConnection = Methods<'query'> & Methods<'release' | 'destroy', void>;
 
-export function createPoolClient<Tx>(
-  client: object,
-  begin: string,
-  connect: () => Promise<PooledConnection>,
-  destroy: (connection: PooledConnection) => void,
-): TransactionClient<Tx> {
-  const transactions: TransactionClient<Tx> = {
-    client,
-    async transaction(work) {
-      const connection = await connect();
-      try {
-        await connection.query(begin);
-        await work(connection as Tx);
-        await connection.query('COMMIT');
-        connection.release();
-      } catch (error) {
-        await connection.query('ROLLBACK').then(
-          () => connection.release(),
-          () => destroy(connection),
-        );
-        throw error;
-      }
-    },
-    query: (tx, sql) => (tx as PooledConnection).query(sql),
+interface Driver {
+  connect(): Promise<PooledConnection>;
+  destroy(connection: PooledConnection): void;
+  readonly beginSql: string;
+  readonly begin: PoolControl['begin'];
+  /** Whether the pool fails a request instead of queueing it, so that a call must wait for the reset. */
+  readonly limitsWaiting?: boolean;
+}
+
+export function createPoolClient<Tx>(client: object, driver: Driver): TransactionClient<Tx> {
+  const query = (tx: unknown, sql: string): Promise<unknown> => (tx as PooledConnection).query(sql);
+  const transaction: TransactionClient<Tx>['transaction'] = (work) =>
+    runOnConnection(driver, async (connection) => {
+      await query(connection, driver.beginSql);
+      await work(connection as Tx);
+    });
+  const pool: PoolControl = { run: (work, reset) => runOnConnection(driver, work, reset), begin: driver.begin };
+  const hooks = { acceptsCompounds: true, reportsReplies: true, pool, watch, findConnection: (tx: object) => tx };
+  return withHooks({ client, transaction, query }, hooks);
+}
+
+/** Commits if `work` resolves, and rolls back otherwise. Closes the connection if ROLLBACK or `reset` fails. */
+async function runOnConnection(
+  driver: Driver,
+  work: (connection: object) => Promise<unknown>,
+  reset?: string,
+): Promise<void> {
+  const connection = await driver.connect();
+  const destroy = (): void => driver.destroy(connection);
+  const release = async (): Promise<void> => {
+    if (reset === undefined) {
+      connection.release();
+      return;
+    }
+    const resetting = connection
+      .query(reset)
+      .then(() => connection.release())
+      .catch(destroy);
+    if (driver.limitsWaiting) await resetting;
   };
-  return withHooks(transactions, { watch, findConnection: (tx) => tx });
+  try {
+    await work(connection);
+    await connection.query('COMMIT');
+  } catch (error) {
+    await connection.query('ROLLBACK').then(release, destroy);
+    throw error;
+  }
+  await release();
 }
 
 function watch(connection: object, monitor: StatementMonitor): WatchedTransaction {

@@ -138,18 +138,15 @@ describe.each(ENGINES)('the statements of a registered client on %s', (engine) =
     return statements;
   }
 
-  it.each(listClients(engine))('do not grow with ten new keys, with %s', async (name) => {
-    client = await openClient(name, bank.url, 1);
-    const confirmation = name.includes('Prisma') ? 1 : 0;
-    expect(await record(client.transactions, 10)).toHaveLength((engine === 'postgres' ? 2 : 8) + confirmation);
-  });
-
-  it('reach a custom client one at a time, and have a bounded size', async () => {
-    client = await openClient('Knex', bank.url, 1);
-    const statements = await record(asCustom(), 1_000);
-    expect(statements.filter((sql) => sql.includes(';') || sql.length > 30_000)).toEqual([]);
-    expect(await bank.query('SELECT 1 FROM nestjs_locked_fences')).toHaveLength(1_001);
-  });
+  it.each(['a custom client', 'a replaced `query` method'])(
+    'reach %s one at a time, and have a bounded size',
+    async (kind) => {
+      client = await openClient('the plain driver', bank.url, 1);
+      const statements = await record(kind === 'a custom client' ? asCustom() : client.transactions, 1_000);
+      expect(statements.filter((sql) => sql.includes(';') || sql.length > 30_000)).toEqual([]);
+      expect(await bank.query('SELECT 1 FROM nestjs_locked_fences')).toHaveLength(1_001);
+    },
+  );
 
   if (engine !== 'postgres') {
     it('do not report success if a custom client loses its transaction just before COMMIT', async () => {

@@ -90,3 +90,18 @@ it('a test may replace the COMMIT of pg with another statement', async () => {
   const lease = await createLocker().acquire('account:1');
   expect(await fencedTransaction(client.transactions, lease, () => client.read(1))).toBe(100);
 });
+
+it.each([
+  ['that is exactly BEGIN', /^BEGIN$/, {}],
+  ['that starts with BEGIN, on an imitation of an older pg,', /^BEGIN/, { getTransactionStatus: undefined }],
+])('a test may replace a statement %s with a savepoint', async (_, pattern, members) => {
+  client = await openClient('the plain driver', bank.url, 1);
+  const connection = await (client.transactions.client as Pool).connect();
+  const send = connection.query.bind(connection);
+  await send('BEGIN');
+  const replace = (sql: string) => (pattern.test(sql) ? 'SAVEPOINT test' : sql === 'COMMIT' ? 'RELEASE test' : sql);
+  Object.assign(connection, { query: (sql: string) => send(replace(sql)) }, members).release();
+  await fencedTransaction(client.transactions, await createLocker().acquire('key'), () => client.write(1, 0));
+  expect((await send('SELECT resource FROM nestjs_locked_fences')).rows).toEqual([{ resource: 'key' }]);
+  expect(await bank.balances()).toEqual([100, 100, 100]);
+});

@@ -1,0 +1,70 @@
+import timers from 'node:timers';
+import { isPromise } from 'node:util/types';
+import type { StatementEvidence } from './commit-decision.js';
+import type { Method } from './intercept.js';
+import { isLoneQuery } from './transaction-control.js';
+
+/** Read once, because a commit must not wait for the fake timers of an application's test. */
+const { setImmediate } = timers;
+
+/** Follows the replies to the statements of one transaction. */
+export class ReplyTracker {
+  #hasOnlyLoneQueries = true;
+  #unconfirmedCount = 0;
+  #lastReply = { at: -Infinity, isWrite: false, isInThisTurn: false };
+
+  /** @param seesReplies `false` for a client whose replies cannot be followed. */
+  constructor(private readonly seesReplies: boolean) {}
+
+  /** Sends a statement. One that reports to neither a callback nor a native promise, such as a stream, stays unconfirmed. */
+  send(sql: string, args: unknown[], send: Method): unknown {
+    if (!this.seesReplies) return send(...args);
+    this.#hasOnlyLoneQueries &&= isLoneQuery(sql);
+    this.#unconfirmedCount++;
+    const callback = args.at(-1);
+    if (typeof callback === 'function') {
+      const apply = (target: Method, self: unknown, reply: unknown[]): unknown => {
+        if (!reply[0]) this.#confirm(sql);
+        return Reflect.apply(target, self, reply);
+      };
+      return send(...args.slice(0, -1), new Proxy(callback as Method, { apply }));
+    }
+    const reply = send(...args);
+    // A subclass may be a query builder that starts when it is awaited.
+    if (!isPromise(reply) || reply.constructor.name !== 'Promise') return reply;
+    return reply.then((result) => {
+      this.#confirm(sql);
+      return result;
+    });
+  }
+
+  /** Records that statements may reach the connection without passing through {@link send}. */
+  markBypassed(): void {
+    this.#hasOnlyLoneQueries = false;
+  }
+
+  /**
+   * Call this when the callback has returned. It waits for a query that is still on its way through the client.
+   *
+   * @returns a function that reads the evidence
+   */
+  async waitOneTurn(): Promise<() => StatementEvidence> {
+    const returnedWithReply = this.#lastReply.isInThisTurn;
+    if (returnedWithReply) await new Promise((resolve) => setImmediate(resolve));
+    return () => ({
+      seesReplies: this.seesReplies,
+      hasOnlyLoneQueries: this.#hasOnlyLoneQueries,
+      unconfirmedCount: this.#unconfirmedCount,
+      returnedWithReply,
+      replyAgeMs: performance.now() - this.#lastReply.at,
+      endsWithWrite: this.#lastReply.isWrite,
+    });
+  }
+
+  #confirm(sql: string): void {
+    const reply = { at: performance.now(), isWrite: /^\s*(?:INSERT|UPDATE|DELETE)\b/i.test(sql), isInThisTurn: true };
+    this.#unconfirmedCount--;
+    this.#lastReply = reply;
+    setImmediate(() => (reply.isInThisTurn = false));
+  }
+}
