@@ -1,4 +1,5 @@
-import { type INestApplicationContext, Injectable } from '@nestjs/common';
+import { jest } from '@jest/globals';
+import { type INestApplicationContext, Injectable, Logger } from '@nestjs/common';
 import { EventEmitter2, EventEmitterModule } from '@nestjs/event-emitter';
 import { detached, Locked, LockService, memory } from 'nestjs-locked';
 import { allowWarnings } from '../../../support/allow-warnings.js';
@@ -102,6 +103,14 @@ describe.each(listClients('postgres').filter((name) => name.includes('cls')))('a
       await expect(publishing).rejects.toThrow('declined');
       expect([await handling, await bank.balances()]).toEqual([undefined, [100, 70, 100]]);
     });
+  });
+
+  it('joins the transaction of a publisher that holds no lock, with a warning', async () => {
+    const warn = jest.spyOn(Logger.prototype, 'warn').mockImplementation(() => undefined);
+    await nest(Propagation.Required, () => emit(() => service.unfenced(2, debitAndThrow)));
+    const logged = warn.mock.calls.flat();
+    warn.mockRestore();
+    expect([await bank.balances(), logged]).toEqual([[100, 0, 100], [expect.stringContaining('inside a transaction')]]);
   });
 
   it("keeps the publisher's ended transaction from its late task, also after another locked call", async () => {

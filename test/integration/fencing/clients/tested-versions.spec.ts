@@ -21,8 +21,11 @@ async function listInstalled(folder: string): Promise<string[]> {
 it("the manual's table of database clients lists the versions that the tests install", async () => {
   const page = await readFile('docs/reference/compatibility.md', 'utf8');
   const section = /^## Database clients\n(.*?)^## /ms.exec(page)?.[1] ?? '';
-  const listed = [...section.matchAll(/^\| `(.+?)` +\|(.*?)\|(.*?)\|$/gm)].flatMap(([, name, ...cells]) =>
-    [...cells.join().matchAll(/\d+\.\d+/g)].map(([version]) => `${name} ${version}`),
+  const listed = [...section.matchAll(/^\| `(.+?)` +\|(.*?)\|(.*?)\|$/gm)].flatMap(([, name, tested, avoided]) =>
+    // The tests do not install every version in a range, which is written with patch numbers.
+    [...`${tested} ${avoided?.replaceAll(/\d+\.\d+\.\d+/g, '')}`.matchAll(/\d+\.\d+/g)].map(
+      ([version]) => `${name} ${version}`,
+    ),
   );
   const tools = (await readdir('tools')).filter((name) => name !== 'bench').map((name) => `tools/${name}`);
   const installed = await Promise.all(['.', ...tools].map(listInstalled));

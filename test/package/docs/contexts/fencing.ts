@@ -55,7 +55,7 @@ class PrismaTransaction {
 }
 
 export class PrismaService extends PrismaTransaction {
-  $transaction<T>(work: (tx: PrismaTransaction) => Promise<T>): Promise<T> {
+  $transaction<T>(work: (tx: PrismaTransaction) => Promise<T>, _options?: object): Promise<T> {
     return work(this);
   }
 }
