@@ -26,6 +26,7 @@ export function knexTransactions<Client extends WithMethods<'transaction' | 'raw
     },
   };
   return withHooks(transactions, {
+    canBypass: () => true,
     acceptsCompounds: true,
     reportsReplies: true,
     watch: watchKnex,

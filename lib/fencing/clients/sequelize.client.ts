@@ -28,10 +28,17 @@ export function sequelizeTransactions<Client extends WithMethods<'transaction' |
             tx.afterCommit = (hook) => add(() => Promise.resolve(tx).then(hook.bind(tx)).catch(warnAfterCommit));
             return work(tx as TransactionOf<Client>);
           }),
-    // After a deadlock, Sequelize marks the transaction as finished, and would neither query nor release its connection.
-    query: (tx, sql) => client.query(sql, { transaction: Object.assign(tx as object, { finished: undefined }) }),
+    query(tx, sql) {
+      // After a deadlock, Sequelize marks the transaction as finished, and would neither query nor release its connection.
+      const transaction = Object.assign(tx as object, { finished: undefined });
+      // With the driver `mariadb`, Sequelize fails on the rows of a query without a type.
+      const needsType = (client.getDialect() as unknown) === 'mariadb' && /^\(?SELECT\b/i.test(sql);
+      return client.query(sql, { transaction, ...(needsType && { type: 'SELECT' }) });
+    },
   };
   return withHooks(transactions, {
+    // Set by `Sequelize.useCLS()`.
+    canBypass: () => !Reflect.get(sequelize.constructor, '_cls'),
     acceptsCompounds: true,
     reportsReplies: true,
     watch: watchSequelize,

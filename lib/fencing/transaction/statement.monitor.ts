@@ -8,6 +8,7 @@ import { ReplyTracker } from './reply.tracker.js';
 import { hasMethods, type TransactionClient } from './transaction-client.js';
 import { commitsImplicitly, controlsTransaction, getSql } from './transaction-control.js';
 import { createEndedError, createLateQueryError } from './transaction.errors.js';
+import { markUsed } from './usage.check.js';
 
 /**
  * - `open`: the callback and the open checks run. Nobody may end the transaction.
@@ -139,6 +140,7 @@ export class StatementMonitor {
   #send(args: unknown[], send: Method): unknown {
     const sql = getSql(args[0]);
     const { isCallback } = this;
+    markUsed(this.callbackTx);
     const refusal = isCallback && this.refuseControl(sql);
     if (refusal) throw refusal;
     if (isCallback || !controlsTransaction(sql, this.engine)) {

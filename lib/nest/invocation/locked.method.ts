@@ -58,7 +58,7 @@ function withTransaction(
 ): LockCallback {
   if (dataSource === undefined) return body;
   const transactions = getBoundTransactionRunner(self, name);
-  return (held) => transactions.run(dataSource, held, async () => await body(held), self);
+  return (held) => transactions.run(dataSource, held, async () => await body(held), self, name);
 }
 
 /**

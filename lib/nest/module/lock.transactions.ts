@@ -18,6 +18,7 @@ import { getHooks } from '../../fencing/transaction/client-adapter.js';
 import { clientScopes } from '../../fencing/transaction/current-transaction.js';
 import { findFenceTableProblem } from '../../fencing/transaction/startup-check.js';
 import { type AnyTransactionClient, isTransactionClient } from '../../fencing/transaction/transaction-client.js';
+import { UsageCheck } from '../../fencing/transaction/usage.check.js';
 import type { LeaseOrSet } from '../invocation/lock.rule.js';
 import type { LockModuleOptions } from './lock.options.js';
 import { OpenTransactionDetector } from './open-transaction.detector.js';
@@ -30,8 +31,15 @@ export interface TransactionRunner {
    * Runs `callback` in a fenced transaction on the named data source.
    *
    * @param instance The object whose method is called.
+   * @param usedBy The name of that method.
    */
-  run(dataSource: string, held: LeaseOrSet, callback: () => unknown, instance?: unknown): Promise<unknown>;
+  run(
+    dataSource: string,
+    held: LeaseOrSet,
+    callback: () => unknown,
+    instance?: unknown,
+    usedBy?: string,
+  ): Promise<unknown>;
   /** @throws LockOptionsError if the application has no such data source. The message names the method `usedBy`. */
   checkDataSource(dataSource: string, usedBy: string): Promise<void>;
   /**
@@ -63,8 +71,13 @@ export class ApplicationTransactionRunner implements TransactionRunner, OnApplic
       // Some clients, such as the proxies of nestjs-cls, throw when they are probed outside a request.
       const em = ignoreErrors(() => isMikroOrmManager(client.client) && client.client);
       if (em) this.#mikroOrmManagers.set(name, em);
+      const usage = new UsageCheck();
+      const { canBypass } = getHooks(client);
       this.#sources.set(name, {
-        run: (held, tick, callback) => fencedTransaction(client, held, { tick }, callback),
+        run: (held, tick, callback, usedBy) =>
+          fencedTransaction(client, held, { tick }, (tx) =>
+            usedBy !== undefined && canBypass?.() ? usage.run(usedBy, tx, callback) : callback(),
+          ),
         findProblem: async () => ('query' in client ? await findFenceTableProblem(adaptClient(client)) : undefined),
       });
     }
@@ -77,10 +90,17 @@ export class ApplicationTransactionRunner implements TransactionRunner, OnApplic
     this.detector.discover(providers);
   }
 
-  async run(dataSource: string, held: LeaseOrSet, callback: () => unknown, instance?: unknown): Promise<unknown> {
+  async run(
+    dataSource: string,
+    held: LeaseOrSet,
+    callback: () => unknown,
+    instance?: unknown,
+    usedBy?: string,
+  ): Promise<unknown> {
     const source = await this.#getSource(dataSource, '@Locked');
     const tick = getTick(held);
-    const run = () => source.run(held, tick === undefined ? undefined : new Date(tick), async () => await callback());
+    const run = () =>
+      source.run(held, tick === undefined ? undefined : new Date(tick), async () => await callback(), usedBy);
     const em = this.#mikroOrmManagers.get(dataSource);
     const injected = em && this.#managerFinder.find(instance, em);
     return await (injected ? runWithManager(em, injected, run) : run());

@@ -5,7 +5,7 @@ import type { OpenTransactionDetector } from './open-transaction.detector.js';
 
 /** A database that the `transaction` option can name. */
 export interface TransactionSource {
-  run(held: LeaseOrSet, tick: Date | undefined, callback: () => Promise<unknown>): Promise<unknown>;
+  run(held: LeaseOrSet, tick: Date | undefined, callback: () => Promise<unknown>, usedBy?: string): Promise<unknown>;
   /** Returns why its transactions will fail, if that can be known in advance. */
   findProblem(): Promise<string | undefined>;
 }

@@ -1,6 +1,7 @@
 import type { LeaseSet } from '../../../core/lease/lease-set.js';
 import type { Lease } from '../../../core/lease/lease.js';
 import { getFields } from '../../check/result-rows.js';
+import { withHooks } from '../../transaction/client-adapter.js';
 import {
   asClient,
   type FencedTransactionOptions,
@@ -29,11 +30,13 @@ export function mongooseTransactions<Client extends WithMethods<'transaction' | 
 ): MongooseTransactionClient<TransactionOf<Client>> {
   const target = asClient(connection, 'a Mongoose connection', 'transaction', 'asPromise');
   trackMongooseTransactions(target);
-  return {
+  const transactions: MongooseTransactionClient<TransactionOf<Client>> = {
     client: connection,
     transaction: (work, options) => target.transaction(work, options),
     isInTransaction: (except) => isInMongooseTransaction(connection, except),
   };
+  const canBypass = (): boolean => !getFields(getFields(connection)['base'])['transactionAsyncLocalStorage'];
+  return withHooks(transactions, { canBypass });
 }
 
 /** Unlike a mock, whose methods must not be wrapped, a real connection knows the version of Mongoose. */

@@ -39,7 +39,10 @@ export function clsTransactions<Tx>(
     if (watched.view) transactionViews.set(tx, watched.view);
     return watched;
   };
-  return withHooks({ ...base, transaction, isInTransaction }, { ...hooks, watch, usesHost: true, pool: undefined });
+  return withHooks(
+    { ...base, transaction, isInTransaction },
+    { ...hooks, watch, usesHost: true, pool: undefined, canBypass: undefined },
+  );
 }
 
 /** Outside a transaction, `txHost.tx` is the application's client. */

@@ -22,7 +22,14 @@ export function createPoolClient<Tx>(client: object, driver: Driver): Transactio
       await work(connection as Tx);
     });
   const pool: PoolControl = { run: (work, reset) => runOnConnection(driver, work, reset), begin: driver.begin };
-  const hooks = { acceptsCompounds: true, reportsReplies: true, pool, watch, findConnection: (tx: object) => tx };
+  const hooks = {
+    canBypass: () => true,
+    acceptsCompounds: true,
+    reportsReplies: true,
+    pool,
+    watch,
+    findConnection: (tx: object) => tx,
+  };
   return withHooks({ client, transaction, query }, hooks);
 }
 

@@ -1,0 +1,41 @@
+import { warn } from '../../core/util/warn.js';
+
+const CALLS_BEFORE_WARNING = 10;
+
+const usedTransactions = new WeakSet<object>();
+
+/** Records that the application has asked for the transaction, or has sent a statement in it. */
+export function markUsed(tx: unknown): void {
+  usedTransactions.add(Object(tx) as object);
+}
+
+/** Warns about a method that never uses its transaction, because its queries then run on the application's client. */
+export class UsageCheck {
+  /** By method. One use, or the warning, ends the check. */
+  readonly #unusedCalls = new Map<string, number | 'done'>();
+
+  async run<T>(method: string, tx: unknown, work: () => Promise<T>): Promise<T> {
+    let hasSucceeded = false;
+    try {
+      const result = await work();
+      hasSucceeded = true;
+      return result;
+    } finally {
+      if (usedTransactions.has(tx as object)) this.#unusedCalls.set(method, 'done');
+      else if (hasSucceeded) this.#countUnused(method);
+    }
+  }
+
+  #countUnused(method: string): void {
+    const earlier = this.#unusedCalls.get(method) ?? 0;
+    if (earlier === 'done') return;
+    const isLast = earlier + 1 === CALLS_BEFORE_WARNING;
+    this.#unusedCalls.set(method, isLast ? 'done' : earlier + 1);
+    if (!isLast) return;
+    warn(
+      'FENCING',
+      `${method} has succeeded ${CALLS_BEFORE_WARNING} times without using its fenced transaction. This is unsafe: queries on the ` +
+        'injected client are neither fenced nor rolled back. Run them on currentTransaction(client), or remove `transaction`.',
+    );
+  }
+}
