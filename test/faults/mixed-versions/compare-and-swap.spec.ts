@@ -3,10 +3,14 @@
 import { randomUUID } from 'node:crypto';
 import * as presentBackend from '../../../lib/backends/compare-and-swap/index.js';
 import * as presentCore from '../../../lib/core/index.js';
+import { allowWarnings } from '../../support/allow-warnings.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { countWaiters, DIRECTIONS, type Version } from './fleet/fleet.js';
 import { createReleaseLoader } from './fleet/load-package.js';
 import { useRelease } from './fleet/use-release.js';
+
+// From ad8be29 on, a release notices the other copy of the package in this process.
+allowWarnings(/^NESTJS_LOCKED_COPIES /);
 
 class MapStore implements presentBackend.CompareAndSwapAdapter {
   readonly name = 'map';
@@ -28,7 +32,7 @@ class MapStore implements presentBackend.CompareAndSwapAdapter {
   }
 }
 
-describe.each(['8c7f4f6', '2228004'] as const)('compare-and-swap records with release %s', (release) => {
+describe.each(['8c7f4f6', '2228004', 'ad8be29'] as const)('compare-and-swap records with release %s', (release) => {
   const load = createReleaseLoader(useRelease(release));
   let store: MapStore;
   let lockers: Record<Version, presentCore.Locker>;

@@ -1,5 +1,7 @@
 // A release and the present package fence each other through one fence table, as in a rolling deployment. Both run in
 // this process, each with its own connections to a real server.
+import { allowWarnings } from '../../support/allow-warnings.js';
+import { firstInQuickRun } from '../../support/rounds.js';
 import { Application, METHODS } from './fencing/application.js';
 import { Database } from './fencing/database.js';
 import { describeFences } from './fencing/describe-fences.js';
@@ -8,9 +10,13 @@ import { DIRECTIONS, type Version } from './fleet/fleet.js';
 import { createReleaseLoader, loadPresent } from './fleet/load-package.js';
 import { useRelease } from './fleet/use-release.js';
 
+// From ad8be29 on, a release notices the other copy of the package in this process.
+allowWarnings(/^NESTJS_LOCKED_COPIES /);
+
 const RELEASES = [
   { release: '8c7f4f6', methods: ['TypeORM'], load: createReleaseLoader(useRelease('8c7f4f6')) },
-  { release: '2228004', methods: METHODS, load: createReleaseLoader(useRelease('2228004')) },
+  { release: '2228004', methods: firstInQuickRun(METHODS), load: createReleaseLoader(useRelease('2228004')) },
+  { release: 'ad8be29', methods: METHODS, load: createReleaseLoader(useRelease('ad8be29')) },
 ] as const;
 
 describe.each(['postgres', 'mariadb'] as const)('fences on %s', (engine) => {

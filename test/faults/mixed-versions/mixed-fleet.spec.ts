@@ -1,5 +1,5 @@
 import { DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../../integration/security/dedicated-backends.js';
-import { halfInQuickRun, oneInQuickRun } from '../../support/rounds.js';
+import { firstInQuickRun, halfInQuickRun, oneInQuickRun } from '../../support/rounds.js';
 import { describeClaims } from './fleet/describe-claims.js';
 import { describeLocks } from './fleet/describe-locks.js';
 import { describeOperations, describeOtherKeys } from './fleet/describe-operations.js';
@@ -24,8 +24,9 @@ describe('a mixed fleet with release 8c7f4f6', () => {
   });
 });
 
-describe('a mixed fleet with release 2228004', () => {
-  const getRelease = useRelease('2228004');
+// These releases have the same storage format.
+describe.each(firstInQuickRun(['ad8be29', '2228004'] as const))('a mixed fleet with release %s', (release) => {
+  const getRelease = useRelease(release);
 
   describe.each(oneInQuickRun(DEDICATED_BACKEND_NAMES.indexOf('postgres'), DEDICATED_BACKEND_NAMES))(
     'on %s',
