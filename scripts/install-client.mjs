@@ -1,7 +1,7 @@
 // Installs a folder of database clients in tools/, and generates a Prisma client for each schema in it. Run by the specs
 // that use the folder, possibly by several at once.
 import { execFileSync } from 'node:child_process';
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import lockfile from 'proper-lockfile';
 import { install } from './support/install.mjs';
@@ -25,11 +25,15 @@ await main(async () => {
     };
     const env = { ...process.env, CHECKPOINT_DISABLE: '1', ...engines };
     for (const schema of readdirSync(cwd).filter((file) => file.endsWith('.prisma'))) {
-      if (existsSync(join(cwd, 'node_modules/.generated', basename(schema, '.prisma'), 'index.js'))) continue;
+      const output = join(cwd, 'node_modules/.generated', basename(schema, '.prisma'));
+      const [source, stamp] = [readFileSync(join(cwd, schema), 'utf8'), join(output, '.source')];
+      if (existsSync(stamp) && readFileSync(stamp, 'utf8') === source) continue;
+      rmSync(output, { recursive: true, force: true });
       execFileSync(process.execPath, ['node_modules/prisma/build/index.js', 'generate', `--schema=${schema}`], {
         cwd,
         env,
       });
+      writeFileSync(stamp, source);
     }
   } finally {
     await release();

@@ -40,6 +40,8 @@ const ROUNDS = {
   fencedRuns: [64, 256],
   /** Seeds of the accounting test of fenced transactions, per client and database. */
   accountingSeeds: [1, 3],
+  /** Seeds of the differential test of fenced transactions, per client and database. */
+  differentialSeeds: [2, 20],
   /** Random histories for the model test against each real backend. */
   realHistories: [4, 20],
   /** Keys with 100 waiters each. */

@@ -1,13 +1,12 @@
 import { IS_FULL_RUN } from '../../../support/rounds.js';
-import { ENGINES, installForChild, listClients, useBank } from '../../../integration/fencing/clients/bank.fixture.js';
+import {
+  ENGINES,
+  installForChild,
+  listClients,
+  useBank,
+  VARIANTS,
+} from '../../../integration/fencing/clients/bank.fixture.js';
 import { expectRulesToHold, SEEDS, TIMEOUT_MS } from './run-accounting.js';
-
-/** Other versions and drivers, and their folders in `tools/`. */
-const VARIANTS = [
-  ['MikroORM 7', 'clients'],
-  ['Kysely and postgres.js', 'clients'],
-  ['Prisma 6', 'prisma-6'],
-] as const;
 
 describe.each(ENGINES)('fenced transactions on %s', (engine) => {
   const bank = useBank(engine, { entries: 'CREATE TABLE entries (entry varchar(20) PRIMARY KEY)' });
@@ -26,7 +25,7 @@ describe.each(ENGINES)('fenced transactions on %s', (engine) => {
   });
 
   if (IS_FULL_RUN) {
-    describe.each(engine === 'postgres' ? VARIANTS : VARIANTS.slice(0, 1))('with %s', (client, folder) => {
+    describe.each(VARIANTS[engine])('with %s', (client, folder) => {
       let node: string;
       beforeAll(async () => {
         node = await installForChild(folder);

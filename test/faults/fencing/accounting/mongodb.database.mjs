@@ -12,13 +12,15 @@ export async function openMongodb({ client, url, poolSize }) {
   const options = { dbName: `accounting-${process.pid}`, maxPoolSize: poolSize };
   const connection = await mongoose.createConnection(url, options).asPromise();
   const Entry = connection.model('Entry', new mongoose.Schema({ _id: String }));
-  await Entry.create({ _id: 'taken' });
+  await Entry.replaceOne({ _id: 'taken' }, {}, { upsert: true });
   const host = client.includes('cls') ? await openHost(connection) : undefined;
   const transactions = mongooseTransactions(connection);
   const admin = connection.getClient().db('admin');
   const countOpen = async () => (await admin.command({ serverStatus: 1 })).transactions.currentOpen;
 
   return {
+    client: connection,
+    host,
     transactions: host ? clsTransactions(host, transactions) : transactions,
     current: () => (host ? host.tx : currentTransaction(connection)),
     isOutside: (session) => session === null,

@@ -1,4 +1,4 @@
-// The steps of the accounting test on PostgreSQL, MySQL and MariaDB.
+// The steps of the accounting test and the differential test on PostgreSQL, MySQL and MariaDB.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createPool } from 'mysql2/promise';
 import { currentTransaction } from 'nestjs-locked/fencing';
@@ -23,18 +23,20 @@ const mysql = (isMariadb) => ({
   controls: ['BEGIN', 'COMMIT', 'ROLLBACK', 'start transaction;', '/* done */ COMMIT WORK', 'COMMIT AND CHAIN'],
 });
 
-function getRows(result) {
+export function getRows(result) {
   const rows = result.rows ?? result;
   return Array.isArray(rows[0]) ? rows[0] : rows;
 }
 
-async function openTypeOrm(url, poolSize) {
+async function openTypeOrm(url, poolSize, entities) {
   const { DataSource } = await import('typeorm');
   const typeorm = await import('nestjs-locked/typeorm');
   const type = url.startsWith('postgres:') ? 'postgres' : 'mysql';
   const extra = type === 'mysql' ? { allowPublicKeyRetrieval: true } : {};
-  const dataSource = await new DataSource({ type, url, poolSize, extra }).initialize();
+  const dataSource = await new DataSource({ type, url, poolSize, extra, entities }).initialize();
   return {
+    client: dataSource,
+    close: () => dataSource.destroy(),
     providers: [{ provide: DataSource, useValue: dataSource }],
     current: typeorm.currentTransaction,
     query: (manager, sql) => manager.query(sql),
@@ -58,17 +60,23 @@ async function openRegistered(name, url, poolSize) {
   const targets = name.startsWith('MikroORM') ? [(tx) => tx, () => client] : [(tx) => tx];
   const methods = ['begin', 'beginTransaction', 'commit', 'rollback', 'release'];
   return {
+    client,
+    host: opened.txHost,
+    close: opened.close,
     transactions,
     current: () => opened.txHost?.tx ?? currentTransaction(client),
     isOutside: (tx) => tx === client,
     async query(tx, sql) {
       // The adapter's own method would clear the state by which Sequelize refuses late queries, and avoid Prisma's batches.
       if (name === 'Sequelize') return await client.query(sql, { transaction: tx });
+      // With mariadb 3, Sequelize fails on the rows of a query that has no type.
+      if (name === 'Sequelize and mariadb')
+        return await client.query(sql, { transaction: tx, type: /^(SELECT|SHOW)/.test(sql) ? 'SELECT' : 'RAW' });
       return await (name.includes('Prisma') ? tx.$queryRawUnsafe(sql) : query(tx, sql));
     },
     transaction,
     async savepoint(tx, work) {
-      if (name === 'Sequelize') return await client.transaction({ transaction: tx }, work);
+      if (name.startsWith('Sequelize')) return await client.transaction({ transaction: tx }, work);
       const nest = tx.transactional ?? tx.$transaction ?? (name.startsWith('Kysely') ? undefined : tx.transaction);
       if (nest) return await nest.call(tx, work);
       await query(tx, 'SAVEPOINT own');
@@ -91,24 +99,28 @@ async function openRegistered(name, url, poolSize) {
 function openAdmin(url) {
   if (!url.startsWith('postgres:')) {
     const pool = createPool({ uri: url, connectionLimit: 20 });
-    return { query: (sql) => pool.query(sql), connect: () => pool.getConnection() };
+    return { query: (sql) => pool.query(sql), connect: () => pool.getConnection(), end: () => pool.end() };
   }
   // The call, and not its rival, must be the first to notice a deadlock.
   return new Pool({ connectionString: url, max: 20, options: '-c deadlock_timeout=5s' });
 }
 
-export async function openSql({ client: name, url, adminUrl, poolSize }) {
+export async function openSql({ client: name, url, adminUrl, poolSize, entities }) {
   const admin = openAdmin(adminUrl);
   const ask = async (sql) => getRows(await admin.query(sql));
   const [{ version }] = await ask('SELECT version() AS version');
   const sql = url.startsWith('postgres:') ? POSTGRES : mysql(/mariadb/i.test(version));
-  const client = await (name === 'TypeORM' ? openTypeOrm(url, poolSize) : openRegistered(name, url, poolSize));
+  const client = await (name === 'TypeORM'
+    ? openTypeOrm(url, poolSize, entities)
+    : openRegistered(name, url, poolSize));
   const { query } = client;
   const rawControls = client.allowsRawControl ? [] : sql.controls.map((text) => (tx) => query(tx, text));
   const lockRow = (id) => `UPDATE accounts SET balance = balance + 1 WHERE id = ${id}`;
 
   return {
     ...client,
+    ask,
+    closeAdmin: () => admin.end(),
     controls: [...client.controls, ...rawControls].map((control) => async (tx) => {
       if (!client.isOutside?.(tx)) await control(tx);
     }),
@@ -139,17 +151,18 @@ export async function openSql({ client: name, url, adminUrl, poolSize }) {
       return { ended, deadlock: (victim) => query(victim, `INSERT INTO accounts VALUES (${theirs[0]}, 0)`) };
     },
 
-    /** Reads the settings of all connections. Hangs if the pool has lost one. */
-    async describePool() {
+    /** Reads the settings of all connections, and what `readMore` returns for each. Hangs if the pool has lost one. */
+    async describePool(readMore) {
       const settings = [];
       let finish;
       const finished = new Promise((resolve) => (finish = resolve));
       const read = async (tx) => {
-        if (settings.push(getRows(await query(tx, sql.settings))[0].settings) === poolSize) finish();
+        const [row] = getRows(await query(tx, sql.settings));
+        if (settings.push(`${row.settings} ${(await readMore?.(tx)) ?? ''}`.trim()) === poolSize) finish();
         await finished;
       };
       await Promise.all(Array.from({ length: poolSize }, () => client.transaction(read)));
-      return JSON.stringify(settings);
+      return JSON.stringify(settings.sort());
     },
   };
 }

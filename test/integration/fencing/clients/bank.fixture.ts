@@ -19,6 +19,21 @@ export function listClients(engine: Engine): string[] {
   );
 }
 
+/** Other versions and drivers for the full run, and their folders in `tools/`. */
+export const VARIANTS: Record<Engine, [client: string, folder: string][]> = {
+  postgres: [
+    ['MikroORM 7', 'clients'],
+    ['Kysely and postgres.js', 'clients'],
+    ['Prisma 6', 'prisma-6'],
+  ],
+  mariadb: [
+    ['MikroORM 7', 'clients'],
+    ['Knex and mariadb', 'clients'],
+    ['Sequelize and mariadb', 'clients'],
+  ],
+  mysql: [['MikroORM 7', 'clients']],
+};
+
 /** Installs a folder of `tools/`. */
 export async function installClient(folder: string): Promise<void> {
   const env = { ...process.env, NODE_OPTIONS: '' };

@@ -41,9 +41,14 @@ async function openDriver(url, size) {
   };
 }
 
-async function openKnex(url, max) {
+async function openKnex(url, max, config = {}) {
   const { default: connect } = await import('knex');
-  const knex = connect({ client: isPostgres(url) ? 'pg' : 'mysql2', connection: url, pool: { min: 0, max } });
+  const knex = connect({
+    client: isPostgres(url) ? 'pg' : 'mysql2',
+    connection: url,
+    pool: { min: 0, max },
+    ...config,
+  });
   const account = (id) => currentTransaction(knex)('accounts').where({ id });
   return {
     transactions: fencing.knexTransactions(knex),
@@ -51,6 +56,18 @@ async function openKnex(url, max) {
     write: async (id, balance) => await account(id).update({ balance }),
     close: () => knex.destroy(),
   };
+}
+
+/** Knex cannot resolve a driver in `tools/`. */
+async function openKnexWithMariadb(url, max) {
+  const { default: Dialect } = await import('knex/lib/dialects/mariadb/index.js');
+  const driver = await importFrom('clients', 'mariadb/callback');
+  class Client extends Dialect {
+    _driver() {
+      return driver;
+    }
+  }
+  return await openKnex(url, max, { client: Client });
 }
 
 /** @param postgres The export of the package `postgres`, to use it as the driver. */
@@ -71,9 +88,9 @@ async function openKysely(url, size, postgres) {
   };
 }
 
-async function openSequelize(url, max) {
+async function openSequelize(url, max, dialectModule) {
   const { DataTypes, Sequelize } = await import('sequelize');
-  const sequelize = new Sequelize(url, { logging: false, pool: { max } });
+  const sequelize = new Sequelize(url, { logging: false, pool: { max }, dialectModule });
   const Account = sequelize.define('account', { balance: DataTypes.INTEGER }, { timestamps: false });
   const where = (id) => ({ where: { id }, transaction: currentTransaction(sequelize) });
   return {
@@ -133,8 +150,11 @@ async function openDrizzle(url, size, { usesCls = false, usesPostgresJs = false 
 async function openPrisma(url, size, { usesCls = false, folder = 'prisma', open = 'openPrisma' } = {}) {
   const tools = await importTool(`${folder}/open-prisma.mjs`);
   const prisma = await tools[open](url, size);
+  // Without this option, `Propagation.Nested` starts a separate transaction.
+  const sqlFlavor = isPostgres(url) ? 'postgresql' : 'mysql';
   const host =
-    usesCls && (await createHost(prisma, new tools.TransactionalAdapterPrisma({ prismaInjectionToken: 'db' })));
+    usesCls &&
+    (await createHost(prisma, new tools.TransactionalAdapterPrisma({ prismaInjectionToken: 'db', sqlFlavor })));
   const account = () => (host ? host.tx : currentTransaction(prisma)).account;
   return {
     txHost: host || undefined,
@@ -165,6 +185,9 @@ const VARIANTS = {
   'Kysely and postgres.js': async (url, size) => openKysely(url, size, (await import('postgres')).default),
   'Kysely and postgres.js 3': async (url, size) =>
     openKysely(url, size, (await importFrom('clients', 'postgres')).default),
+  'Knex and mariadb': openKnexWithMariadb,
+  'Sequelize and mariadb': async (url, size) =>
+    openSequelize(url.replace('mysql:', 'mariadb:'), size, await importFrom('clients', 'mariadb')),
   'Prisma 6': (url, size) => openPrisma(url, size, { folder: 'prisma-6' }),
   'Prisma 6 without its engine': (url, size) =>
     openPrisma(url, size, { folder: 'prisma-6', open: 'openPrismaWithoutEngine' }),

@@ -1,0 +1,124 @@
+import { isDeepStrictEqual } from 'node:util';
+
+interface Outcome {
+  readonly returned?: string;
+  /** The class of the error. */
+  readonly error?: string;
+  readonly code?: unknown;
+  readonly message?: string;
+  readonly outcome?: string;
+  readonly isFromCallback?: boolean;
+}
+
+export interface Observation {
+  readonly outcome: Outcome;
+  /** The result of each step, and each error that the program has caught. */
+  readonly log: readonly { readonly caught?: Outcome }[];
+  /** The outcome of closing the client, if the program has done that. */
+  readonly closed?: unknown;
+  readonly rows: { readonly entries: readonly unknown[] };
+  readonly pool: unknown;
+  readonly unhandled: readonly Outcome[];
+}
+
+export interface Comparison {
+  readonly program: { readonly start?: string };
+  readonly own: Observation;
+  readonly fenced: Observation;
+}
+
+interface Target {
+  readonly client: string;
+  readonly url: string;
+}
+
+interface AllowedDifference {
+  readonly name: string;
+  /** The section of the manual that promises this behaviour. */
+  readonly link: string;
+  /** Whether the entry is about a transaction that has committed. By default, it is about one that has not. */
+  readonly isCommitted?: boolean;
+  readonly applies: (comparison: Comparison, target: Target) => boolean;
+}
+
+const PARTS = ['outcome', 'log', 'closed', 'rows', 'pool', 'unhandled'] as const;
+
+/** An entry allows only another outcome of the call. All other parts must still be equal. */
+export const ALLOWED_DIFFERENCES: readonly AllowedDifference[] = [
+  {
+    name: 'a stale token is refused',
+    link: 'docs/guides/transactions/errors.md#transaction-errors',
+    applies: ({ own, fenced }) => own.outcome.message === 'stale' && fenced.outcome.error === 'StaleTokenError',
+  },
+  {
+    name: 'a call fails if it has caught an error that aborts the transaction',
+    link: 'docs/guides/transactions/errors.md#errors-that-abort-the-transaction',
+    applies: ({ own, fenced }, { client, url }) =>
+      url.startsWith('postgres:') &&
+      own.log.some(({ caught }) => caught?.error !== undefined && caught.error !== 'RangeError') &&
+      !own.outcome.isFromCallback &&
+      fenced.outcome.error === (client.startsWith('TypeORM') ? 'QueryFailedError' : 'LockUsageError'),
+  },
+  {
+    name: 'the check before COMMIT, instead of COMMIT, fails if the client is closed',
+    link: 'docs/guides/transactions/errors.md#transaction-errors',
+    applies: ({ own, fenced }) =>
+      own.closed === 'closed' && own.outcome.isFromCallback === false && fenced.outcome.outcome === 'not-applied',
+  },
+  {
+    name: "the method's error is rethrown even if ROLLBACK fails on a closed client",
+    link: 'docs/guides/transactions/errors.md#transaction-errors',
+    applies: ({ own, fenced }) =>
+      own.closed === 'closed' && own.outcome.isFromCallback === false && fenced.outcome.isFromCallback === true,
+  },
+  {
+    name: 'a call fails if closing the client has aborted its MongoDB transaction',
+    link: 'docs/guides/transactions/mongodb.md#rules',
+    applies: ({ own, fenced }, { url }) =>
+      url.startsWith('mongodb') &&
+      own.closed === 'closed' &&
+      'returned' in own.outcome &&
+      fenced.outcome.error === 'LockUsageError',
+  },
+  {
+    name: 'a custom client that is closed cannot confirm its commit on PostgreSQL',
+    link: 'docs/guides/transactions/errors.md#transaction-errors',
+    isCommitted: true,
+    applies: ({ own, fenced }, { client, url }) =>
+      client === 'a custom client' &&
+      url.startsWith('postgres:') &&
+      own.closed === 'closed' &&
+      fenced.outcome.outcome === 'unknown',
+  },
+  {
+    name: 'on MySQL and MariaDB, COMMIT is sent as a query, so a closed client reports a failed query',
+    link: 'docs/guides/transactions/errors.md#after-commit',
+    applies: ({ own, fenced }, { url }) =>
+      url.startsWith('mysql:') &&
+      own.closed === 'closed' &&
+      own.outcome.isFromCallback === false &&
+      /^Failed query: COMMIT|connection is in closed state/.test(fenced.outcome.message ?? ''),
+  },
+  {
+    name: "the method's error is rethrown, where postgres.js throws the one that has aborted the transaction",
+    link: 'docs/guides/transactions/errors.md#transaction-errors',
+    applies: ({ own, fenced }, { client }) =>
+      client.includes('postgres.js') &&
+      own.outcome.isFromCallback === false &&
+      fenced.outcome.isFromCallback === true &&
+      fenced.outcome.code === '25P02',
+  },
+];
+
+/** Describes each difference that is not allowed. */
+export function findDifferences(comparison: Comparison, target: Target): string[] {
+  const { program, own, fenced } = comparison;
+  const isStored = own.rows.entries.length > 0;
+  const isAllowed = ALLOWED_DIFFERENCES.some(
+    ({ isCommitted = false, applies }) => isCommitted === isStored && applies(comparison, target),
+  );
+  return PARTS.filter((part) => !isDeepStrictEqual(own[part], fenced[part]) && !(part === 'outcome' && isAllowed)).map(
+    (part) =>
+      `${part} of ${JSON.stringify(program)}\n  own:    ${JSON.stringify(own[part])}\n  fenced: ${JSON.stringify(fenced[part])}`,
+  );
+}

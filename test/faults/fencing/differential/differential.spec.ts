@@ -1,0 +1,46 @@
+import {
+  ENGINES,
+  installForChild,
+  listClients,
+  useBank,
+  VARIANTS,
+} from '../../../integration/fencing/clients/bank.fixture.js';
+import { halfInQuickRun, IS_FULL_RUN } from '../../../support/rounds.js';
+import { type Configuration, expectNoDifferences, TIMEOUT_MS } from './run-differential.js';
+
+/** The configurations besides the registered clients, by title. */
+const CONFIGURATIONS: Record<string, Configuration> = {
+  TypeORM: { client: 'TypeORM' },
+  ...(IS_FULL_RUN && {
+    'a custom client': { client: 'a custom client' },
+    "MikroORM's injected manager": { client: 'MikroORM', usesInjected: true },
+  }),
+};
+
+describe.each(ENGINES)('on %s, a fenced transaction behaves like the own transaction', (engine) => {
+  const bank = useBank(engine, {
+    entries: 'CREATE TABLE entries (entry varchar(20) PRIMARY KEY)',
+    orders:
+      'CREATE TABLE orders (id int PRIMARY KEY, owner int, FOREIGN KEY (owner) REFERENCES accounts (id) ON DELETE CASCADE)',
+  });
+  const expectSame = (configuration: Configuration, node?: string) =>
+    expectNoDifferences({ ...configuration, url: bank.url, adminUrl: bank.adminUrl }, node);
+
+  // The quick run has each client on one database, and postgres.js needs PostgreSQL.
+  const portable = listClients('mariadb');
+  const clients = [
+    ...halfInQuickRun(engine === 'postgres' ? 0 : 1, portable),
+    ...listClients(engine).filter((client) => !portable.includes(client)),
+  ];
+  it.each(clients)('of %s', (client) => expectSame({ client }), TIMEOUT_MS);
+
+  it.each(Object.entries(CONFIGURATIONS))('of %s', (_, configuration) => expectSame(configuration), TIMEOUT_MS);
+
+  if (IS_FULL_RUN) {
+    it.each(VARIANTS[engine])(
+      'of %s',
+      async (client, folder) => expectSame({ client }, await installForChild(folder)),
+      600_000 + TIMEOUT_MS,
+    );
+  }
+});

@@ -1,0 +1,45 @@
+// The client's own transaction is the reference for `transaction: true`, except where the manual says otherwise.
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
+import { text } from 'node:stream/consumers';
+import { rounds, SEED } from '../../../support/rounds.js';
+import { type Comparison, findDifferences } from './differences.js';
+
+const FOLDER = './test/faults/fencing/differential';
+const SEED_COUNT = Number(process.env['DIFFERENTIAL_SEEDS'] ?? rounds('differentialSeeds'));
+
+export const TIMEOUT_MS = 120_000 + 5_000 * SEED_COUNT;
+
+export interface Configuration {
+  readonly client: string;
+  /** Further options of `LockModule`. */
+  readonly moduleOptions?: object;
+  /** The fenced programs use the injected manager of TypeORM or MikroORM instead of `currentTransaction()`. */
+  readonly usesInjected?: boolean;
+}
+
+/** @param execPath The Node executable. */
+export async function expectNoDifferences(
+  run: Configuration & { url: string; adminUrl?: string },
+  execPath = process.execPath,
+): Promise<void> {
+  const { DIFFERENTIAL_BUILD: build, DIFFERENTIAL_PROGRAM: program } = process.env;
+  const seeds = Array.from({ length: SEED_COUNT }, (_, i) => SEED + i);
+  const child = fork(`${FOLDER}/differential.child.mjs`, [JSON.stringify({ ...run, seeds, program })], {
+    execPath,
+    execArgv: ['--no-warnings', '--expose-gc', ...(build ? [`--import=${FOLDER}/other-build.entry.mjs`] : [])],
+    stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+  });
+  let comparisons: Comparison[] = [];
+  child.once('message', (message) => (comparisons = message as Comparison[]));
+  const [errors] = await Promise.all([text(child.stderr!), once(child, 'close')]);
+  if (comparisons.length === 0) throw new Error(`The process has crashed. ${errors}`);
+
+  const differences = comparisons.flatMap((comparison) => findDifferences(comparison, run));
+  if (differences.length > 0) throw new Error(differences.join('\n'));
+  if (program) return;
+  // A broken step would fail in the same way on both sides. The first program has every step that should succeed.
+  expect(comparisons[0]?.own).toMatchObject({ outcome: { returned: 'the result' }, rows: { orders: [{}, {}] } });
+  const stale = comparisons.filter((each) => each.program.start?.endsWith('stale'));
+  expect(new Set(stale.map(({ fenced }) => fenced.outcome.error))).toEqual(new Set(['StaleTokenError']));
+}
