@@ -2,71 +2,17 @@
  * Gives the entities of a committed transaction to the request's EntityManager, as `em.transactional()` does.
  *
  * The transaction has started with an empty identity map, so the request may have its own object for the same row. That
- * object stays in the identity map and gets the new values. The transaction's object, which the method may have
- * returned, becomes an alias of it, so that a change to either one is flushed once.
+ * object stays in the identity map, and all relations point to it. It gets what the transaction has loaded or written,
+ * and keeps an unflushed change unless the database has a new value for that column.
  */
 
-import { isDeepStrictEqual } from 'node:util';
-import { hasMethods, type Methods } from '../../transaction/transaction-client.js';
-
-type Values = Record<string, unknown>;
-
-interface Property {
-  readonly name: string;
-  readonly kind: string;
-  readonly primary?: boolean;
-  readonly getter?: boolean;
-  readonly persist?: boolean;
-  /** Set on a property of an embeddable. */
-  readonly embedded?: unknown;
-  readonly embeddedProps?: Readonly<Record<string, Property>>;
-}
-
-/** MikroORM's state of an entity. */
-interface State {
-  readonly __meta: { readonly root: { readonly className: string }; readonly props: readonly Property[] };
-  readonly __schema?: string;
-  /** The values behind the entity's accessors. */
-  readonly __data: Values;
-  readonly __loadedProperties: Set<string>;
-  /** The values in the database. A flush writes what differs from them. */
-  __originalEntityData?: Values;
-  __initialized: boolean;
-  __em: unknown;
-  getSerializedPrimaryKey(): string;
-}
-
-export type Entity = Values & { readonly __helper: State };
-
-interface IdentityMap extends Iterable<Entity> {
-  store(entity: Entity): void;
-  getPkHash(entity: Entity): string;
-  getByHash(meta: object, hash: string): Entity | undefined;
-}
-
-export interface EntityOwner {
-  getUnitOfWork(useContext: false): {
-    getIdentityMap(): IdentityMap;
-    unsetIdentity(entity: Entity): void;
-  };
-  getComparator(): { prepareEntity(entity: Entity): Values };
-}
-
-/** Maps each alias to the request's own object. */
-const originals = new WeakMap<Entity, Entity>();
-
-const getOriginal = (entity: Entity): Entity => originals.get(entity) ?? entity;
-const getState = ({ __helper: state }: Entity): State => state;
-
-/** Identifies the entity's row. */
-export function getIdentity(entity: Entity): string {
-  const state = getState(entity);
-  return JSON.stringify([state.__meta.root.className, state.__schema, state.getSerializedPrimaryKey()]);
-}
+import { acceptAliases, forwardToOriginal, getOriginal, resolveAlias, setOriginal } from './mikro-orm.alias.js';
+import type { Collection, Comparator, Entity, EntityOwner, Identity, Property, Values } from './mikro-orm.entity.js';
+import { findManaged, getIdentityMap, getState, getTarget, isCollection, listProperties } from './mikro-orm.entity.js';
 
 interface MergeOptions {
-  /** The identities of the entities that the transaction has deleted. */
-  readonly deleted: ReadonlySet<string>;
+  /** The rows that the transaction has deleted. */
+  readonly deleted: readonly Identity[];
   /** `false` to refresh only the entities that the request already has. */
   readonly addsEntities: boolean;
   /** Returns the manager that the calling code works with: the request's, or that of a later transaction. */
@@ -75,81 +21,137 @@ interface MergeOptions {
 
 export function mergeEntities(tx: EntityOwner, request: EntityOwner, options: MergeOptions): void {
   const { deleted, addsEntities, getCurrent } = options;
-  const unitOfWork = request.getUnitOfWork(false);
-  const known = new Map([...unitOfWork.getIdentityMap()].map((entity) => [getIdentity(entity), getOriginal(entity)]));
-  for (const entity of [...tx.getUnitOfWork(false).getIdentityMap()].map(getOriginal)) {
-    const own = known.get(getIdentity(entity));
-    known.delete(getIdentity(entity));
-    if (!own && !addsEntities) continue;
-    getState(entity).__em = request;
-    if (!own) unitOfWork.getIdentityMap().store(entity);
-    if (!own || own === entity) continue;
-    if (getState(entity).__initialized) refresh(own, entity);
-    makeAlias(entity, own, getCurrent);
+  const [identityMap, comparator] = [getIdentityMap(request), request.getComparator()];
+  const pairs = [...getIdentityMap(tx)].map(getOriginal).flatMap((fresh) => {
+    const own = findManaged(request, fresh);
+    return own || addsEntities ? [{ own: getOriginal(own ?? fresh), fresh }] : [];
+  });
+  const duplicates = pairs.filter(({ own, fresh }) => own !== fresh);
+  // Each step needs the result of the previous one for the related entities too.
+  for (const { own, fresh } of duplicates) setOriginal(fresh, own);
+  for (const { own, fresh } of duplicates) mergeColumns(own, fresh, comparator);
+  for (const { own, fresh } of pairs) {
+    getState(fresh).__em = request;
+    mergeRelations(own, fresh, request);
+    identityMap.store(own);
   }
-  // This comes last, because it changes collections, which would then look like unflushed changes.
-  for (const [identity, entity] of known) if (deleted.has(identity)) unitOfWork.unsetIdentity(entity);
+  for (const { fresh } of duplicates) forwardToOriginal(fresh, getCurrent);
+  for (const identity of deleted) {
+    const own = identityMap.getByHash(...identity);
+    const isCreatedAgain = getIdentityMap(tx).getByHash(...identity) !== undefined;
+    if (own && !isCreatedAgain) request.getUnitOfWork(false).unsetIdentity(getOriginal(own));
+  }
 }
 
-function listProperties(entity: Entity): Property[] {
-  const isComputed = ({ getter, persist }: Property): boolean => getter === true && persist === false;
-  return getState(entity).__meta.props.filter((prop) => !prop.primary && !prop.embedded && !isComputed(prop));
+/** Compares like a flush, because a loaded snapshot and a flushed one represent the same value differently. */
+function listChanges(entity: Entity, after: Values, comparator: Comparator): string[] {
+  const { __meta: meta, __originalEntityData: before = {} } = getState(entity);
+  const keys = Object.keys(comparator.diffEntities(meta.class, before, after));
+  return keys.filter((key) => (before[key] ?? null) !== (after[key] ?? null));
 }
 
-/** A collection tracks its own changes. An embeddable may have an entry for each of its properties. */
-function listSnapshotKeys({ name, kind, embeddedProps = {} }: Property): string[] {
-  if (kind === '1:m' || kind === 'm:n') return [];
+function listSnapshotKeys({ name, embeddedProps = {} }: Property): string[] {
   return [name, ...Object.values(embeddedProps).flatMap(listSnapshotKeys)];
 }
 
-/** Copies what the transaction has loaded. An unflushed change stays, unless the database has a new value for it. */
-function refresh(own: Entity, fresh: Entity): void {
-  const [state, { __originalEntityData: after = {}, __loadedProperties: loaded }] = [getState(own), getState(fresh)];
+function mergeColumns(own: Entity, fresh: Entity, comparator: Comparator): void {
+  const [state, freshState] = [getState(own), getState(fresh)];
+  state.__initialized ||= freshState.__initialized;
+  // A flush would write every value of a mere reference.
+  if (!state.__initialized) return;
+  const { __originalEntityData: after = {}, __loadedProperties: loaded } = freshState;
   const before = (state.__originalEntityData ??= {});
-  for (const property of listProperties(fresh)) {
-    const { name, kind } = property;
-    const keys = listSnapshotKeys(property).filter((key) => after[key] !== undefined || before[key] !== undefined);
-    const isUnchanged = keys.length > 0 && keys.every((key) => isDeepStrictEqual(before[key], after[key]));
-    if ((fresh[name] === undefined && !loaded.has(name)) || isUnchanged || keepsCollection(own[name], fresh[name]))
-      continue;
-    // The setter of a relation would also change the other side, and could remove the old value as an orphan.
-    if (kind !== 'scalar' && name in state.__data) state.__data[name] = fresh[name];
-    else own[name] = fresh[name];
-    for (const key of keys) before[key] = after[key];
-    if (loaded.has(name)) state.__loadedProperties.add(name);
-  }
+  const changes = listChanges(own, after, comparator);
+
+  const merge = (target: Values, source: Values, property: Property): void => {
+    const field = property.embedded?.[1] ?? property.name;
+    if (property.embeddedProps && !property.object && haveSameClass(target[field], source[field])) {
+      for (const child of Object.values(property.embeddedProps))
+        merge(target[field] as Values, source[field] as Values, child);
+      return;
+    }
+    const keys = listSnapshotKeys(property).filter((key) => after[key] !== undefined || loaded.has(key));
+    // The request cannot have an unflushed change to a version, a formula or a property that it has not loaded.
+    const isWritable = state.__meta.comparableProps.some(({ name }) => name === property.name);
+    const isMissing =
+      target[field] === undefined && listSnapshotKeys(property).every((key) => before[key] === undefined);
+    const isLoaded = keys.length > 0 || source[field] !== undefined;
+    if (!(isWritable && !isMissing ? keys.some((key) => changes.includes(key)) : isLoaded)) return;
+    if (target === own && property.kind !== 'scalar') setRelation(own, field, source[field]);
+    else target[field] = source[field];
+    for (const key of listSnapshotKeys(property)) before[key] = after[key];
+  };
+
+  for (const property of listProperties(fresh))
+    if (!property.mappedBy && property.kind !== 'm:n') merge(own, fresh, property);
   for (const { name, primary } of state.__meta.props) if (primary && name in after) before[name] ??= after[name];
-  state.__initialized = true;
+  for (const name of loaded) state.__loadedProperties.add(name);
 }
 
-function keepsCollection(own: unknown, fresh: unknown): boolean {
-  if (!hasMethods(own, 'isDirty', 'getItems')) return false;
-  type Collection = Methods<'isDirty' | 'isInitialized', boolean>;
-  return (own as Collection).isDirty() || !(fresh as Collection).isInitialized();
+function haveSameClass(a: unknown, b: unknown): boolean {
+  return Boolean(a) && Boolean(b) && Object.getPrototypeOf(a) === Object.getPrototypeOf(b);
 }
 
-function makeAlias(alias: Entity, own: Entity, getCurrent: () => EntityOwner): void {
-  originals.set(alias, own);
-  for (const { name } of listProperties(alias)) {
-    Object.defineProperty(alias, name, {
-      get: () => own[name],
-      set: (value: unknown) => (own[name] = value),
-      enumerable: Object.hasOwn(alias, name),
-      configurable: true,
-    });
+/** Bypasses the setter, which would also change the other side, and could remove the old value as an orphan. */
+function setRelation(entity: Entity, name: string, value: unknown): void {
+  const resolved = resolveAlias(value);
+  getState(entity).__data[name] = resolved;
+  // Not every property has an accessor.
+  if (entity[name] !== resolved) entity[name] = resolved;
+}
+
+/** Merges the relations that have no column, and points all others to the request's objects. */
+function mergeRelations(own: Entity, fresh: Entity, request: EntityOwner): void {
+  const comparator = request.getComparator();
+  const { __meta: meta, __loadedProperties: loaded } = getState(fresh);
+  for (const { name, mappedBy } of meta.relations) {
+    const value = fresh[name];
+    if (isCollection(value)) {
+      own[name] ??= Object.assign(value, { owner: own });
+      mergeCollection(own[name] as Collection, value, request);
+      continue;
+    }
+    // A change to the inverse side of a one-to-one relation shows only in the column of its old or new owner.
+    const isRefreshed =
+      mappedBy !== undefined &&
+      (value !== undefined || loaded.has(name)) &&
+      ![own[name], value].some((owner) => isUnflushed(getTarget(resolveAlias(owner)), mappedBy, comparator));
+    const merged = resolveAlias(isRefreshed ? value : own[name]);
+    if (merged !== own[name]) setRelation(own, name, merged);
   }
-  // A flush can reach the alias through a relation or `persist()`. It must find no change there if it writes `own` too.
-  Object.defineProperty(getState(alias), '__originalEntityData', {
-    get() {
-      const current = getCurrent();
-      return manages(current, own) ? current.getComparator().prepareEntity(alias) : getState(own).__originalEntityData;
-    },
-    set: (values: Values) => (getState(own).__originalEntityData = values),
-    configurable: true,
-  });
 }
 
-function manages(manager: EntityOwner, entity: Entity): boolean {
-  const identityMap = manager.getUnitOfWork(false).getIdentityMap();
-  return identityMap.getByHash(getState(entity).__meta.root, identityMap.getPkHash(entity)) === entity;
+function isUnflushed(entity: Entity | undefined, name: string, comparator: Comparator): boolean {
+  if (!entity || !getState(entity).__initialized) return false;
+  return listChanges(entity, comparator.prepareEntity(entity), comparator).includes(name);
+}
+
+/** Whether the request has yet to flush the addition or removal of an item. */
+function isUnflushedItem(collection: Collection, item: Entity, request: EntityOwner): boolean {
+  const { mappedBy } = collection.property;
+  // An inverse side can stay dirty after a flush, so the owning side decides if it is loaded.
+  if (mappedBy && getState(item).__initialized) {
+    const [owningSide, unitOfWork] = [item[mappedBy], request.getUnitOfWork(false)];
+    if (unitOfWork.getRemoveStack().has(item) || unitOfWork.getOrphanRemoveStack().has(item)) return true;
+    if (!isCollection(owningSide)) return isUnflushed(item, mappedBy, request.getComparator());
+    if (owningSide.isInitialized()) return isUnflushedItem(owningSide, collection.owner, request);
+  }
+  const has = (items: Entity[] = []): boolean => items.some((other) => getOriginal(other) === item);
+  return collection.isDirty() && has(collection.getSnapshot()) !== has(collection.getItems(false));
+}
+
+/** Fills `own` with the stored items, except for its unflushed additions and removals. */
+function mergeCollection(own: Collection, fresh: Collection, request: EntityOwner): void {
+  if (!fresh.isInitialized() || (own.isDirty() && !own.getSnapshot())) return;
+  if (own === fresh && own.getItems(false).every((item) => item === getOriginal(item))) return;
+  const stored = new Set(fresh.getItems(false).map(getOriginal));
+  const current = new Set(own.getItems(false).map(getOriginal));
+  const kept = [...stored].filter((item) => current.has(item) || !isUnflushedItem(own, item, request));
+  const added = [...current].filter((item) => !stored.has(item) && isUnflushedItem(own, item, request));
+  // Hydrating with the items would change their side of the relation, and cancel their pending removal.
+  own.hydrate([], false, fresh.isPartial());
+  for (const item of stored) own.getSnapshot()?.push(item);
+  for (const item of [...kept, ...added]) own.addWithoutPropagation(item);
+  own.setDirty(added.length > 0 || kept.length < stored.size);
+  acceptAliases(own);
 }

@@ -6,7 +6,8 @@ import { intercept } from '../../transaction/intercept.js';
 import { isInherited } from '../../transaction/transaction-scopes.js';
 import { warnAfterCommit } from '../../transaction/transaction.errors.js';
 import { clientAliases, clientScopes } from '../../transaction/current-transaction.js';
-import { type Entity, type EntityOwner, getIdentity, mergeEntities } from './mikro-orm.merge.js';
+import { type Entity, type EntityOwner, getIdentity, type Identity } from './mikro-orm.entity.js';
+import { mergeEntities } from './mikro-orm.merge.js';
 import { hasMethods, type Methods } from '../../transaction/transaction-client.js';
 
 export interface RequestManager extends EntityOwner {
@@ -63,9 +64,10 @@ export function findRequest(em: RequestManager): [RequestManager, connect: (tx: 
 function mergeAfterCommit(tx: RequestManager, request: RequestManager, em: RequestManager): Cleanup {
   // The registered manager may live as long as the process, so it must not collect entities.
   const addsEntities = request !== em;
-  const deleted = new Set<string>();
+  const deleted: Identity[] = [];
   const afterFlush = ({ uow }: FlushEvent): void => {
-    for (const { type, entity } of uow.getChangeSets()) if (type.startsWith('delete')) deleted.add(getIdentity(entity));
+    for (const { type, entity } of uow.getChangeSets())
+      if (type.startsWith('delete')) deleted.push(getIdentity(tx, entity));
   };
   // The transaction has its own copy of the event manager.
   tx.getEventManager().registerSubscriber({ afterFlush });

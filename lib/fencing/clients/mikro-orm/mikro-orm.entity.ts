@@ -1,0 +1,105 @@
+// The internals of MikroORM that the merge after COMMIT uses.
+
+import { hasMethods, type Methods } from '../../transaction/transaction-client.js';
+
+export type Values = Record<string, unknown>;
+
+export interface Property {
+  /** Also the property's key in a snapshot. */
+  readonly name: string;
+  readonly kind: string;
+  readonly primary?: boolean;
+  readonly getter?: boolean;
+  readonly persist?: boolean;
+  /** Set on the inverse side of a relation. */
+  readonly mappedBy?: string;
+  /** Set on a property of an embeddable. */
+  readonly embedded?: readonly [parent: string, field: string];
+  readonly embeddedProps?: Readonly<Record<string, Property>>;
+  /** Set on an embeddable that is stored in one JSON column. */
+  readonly object?: boolean;
+}
+
+interface Metadata {
+  readonly class: object;
+  readonly root: Metadata;
+  readonly props: readonly Property[];
+  readonly relations: readonly Property[];
+  /** The properties that a flush compares with the snapshot. */
+  readonly comparableProps: readonly Property[];
+}
+
+/** MikroORM's state of an entity. */
+interface State {
+  readonly __meta: Metadata;
+  /** The values behind the entity's accessors. */
+  readonly __data: Values;
+  readonly __loadedProperties: Set<string>;
+  /** The snapshot: the values in the database. A flush writes what differs from them. */
+  __originalEntityData?: Values;
+  __initialized: boolean;
+  __em: unknown;
+  toReference(): object;
+}
+
+export type Entity = Values & { readonly __helper: State };
+
+export interface Collection extends Methods<'isDirty' | 'isInitialized' | 'isPartial', boolean> {
+  owner: Entity;
+  readonly property: Property;
+  getItems(check: false): Entity[];
+  /** The items in the database, or `undefined` if the next flush replaces all of them. */
+  getSnapshot(): Entity[] | undefined;
+  hydrate(items: [], propagates: false, isPartial: boolean): void;
+  addWithoutPropagation(item: Entity): void;
+  setDirty(isDirty: boolean): void;
+}
+
+interface IdentityMap extends Iterable<Entity> {
+  store(entity: Entity): void;
+  getPkHash(entity: Entity): string;
+  getByHash(meta: Metadata, hash: string): Entity | undefined;
+}
+
+export interface Comparator {
+  /** Returns a snapshot of the entity's current values. */
+  prepareEntity(entity: Entity): Values;
+  diffEntities(entityClass: object, before: Values, after: Values): Values;
+}
+
+export interface EntityOwner {
+  getUnitOfWork(useContext: false): {
+    getIdentityMap(): IdentityMap;
+    getRemoveStack(): ReadonlySet<Entity>;
+    getOrphanRemoveStack(): ReadonlySet<Entity>;
+    unsetIdentity(entity: Entity): void;
+  };
+  getComparator(): Comparator;
+}
+
+/** The key of a row in every identity map. */
+export type Identity = readonly [root: Metadata, hash: string];
+
+export const getState = ({ __helper: state }: Entity): State => state;
+export const getIdentityMap = (manager: EntityOwner): IdentityMap => manager.getUnitOfWork(false).getIdentityMap();
+export const isCollection = (value: unknown): value is Collection => hasMethods(value, 'isDirty', 'getItems');
+
+export function getIdentity(manager: EntityOwner, entity: Entity): Identity {
+  return [getState(entity).__meta.root, getIdentityMap(manager).getPkHash(entity)];
+}
+
+/** Returns the manager's object for the same row. */
+export function findManaged(manager: EntityOwner, entity: Entity): Entity | undefined {
+  return getIdentityMap(manager).getByHash(...getIdentity(manager, entity));
+}
+
+/** Returns the entity that a relation points to. Its value may also be a `Ref`, a primary key or `null`. */
+export function getTarget(value: unknown): Entity | undefined {
+  const target: unknown = hasMethods(value, 'unwrap', 'getEntity') ? (value as Methods<'unwrap'>).unwrap() : value;
+  return '__helper' in Object(target) ? (target as Entity) : undefined;
+}
+
+export function listProperties(entity: Entity): Property[] {
+  const isComputed = ({ getter, persist }: Property): boolean => getter === true && persist === false;
+  return getState(entity).__meta.props.filter((prop) => !prop.primary && !prop.embedded && !isComputed(prop));
+}

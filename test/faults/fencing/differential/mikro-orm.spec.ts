@@ -1,0 +1,73 @@
+import { installForChild, useBank } from '../../../integration/fencing/clients/bank.fixture.js';
+import { runNode } from '../../../support/processes/run-node.js';
+import { IS_FULL_RUN, SEED } from '../../../support/rounds.js';
+
+const SCRIPT = 'test/faults/fencing/differential/mikro-orm.child.mjs';
+const SEED_COUNT = Number(process.env['DIFFERENTIAL_SEEDS'] ?? (IS_FULL_RUN ? 3 : 1));
+const BUILD = process.env['DIFFERENTIAL_BUILD'] ?? '.';
+const SEEDS = Array.from({ length: SEED_COUNT }, (_, i) => SEED + i);
+
+/** Programs that run whatever the seeds are. A step is a name in `mikro-orm.model.mjs` and the ID of a row. */
+const EXAMPLES = {
+  'fills the inverse side of a new one-to-one relation': [{ loads: [['order', 2]], method: [['invoice: create', 2]] }],
+  'keeps an unflushed one-to-one relation': [
+    { unflushed: [['invoice: create', 2]], method: [['graph', 2]] },
+    { unflushed: [['invoice: detach', 1]], method: [['graph', 1]] },
+  ],
+  'keeps entities with the same class name apart': [{ loads: [['account', 1]], method: [['bonus', 1]] }],
+  'keeps an unflushed value for a NULL column': [{ unflushed: [['note: set', 2]], method: [['order', 2]] }],
+  'keeps an unflushed date, JSON value or embeddable if the method updates the row': [
+    'date: set',
+    'JSON: set',
+    'billing: assign',
+    'city: set',
+  ].map((step) => ({ unflushed: [[step, 1]], method: [['zip: set', 1]] })),
+  'combines the changes to a collection': [{ unflushed: [['tag 1: toggle', 1]], method: [['tag 3: toggle', 1]] }],
+  "removes the request's entity from a refreshed collection": [
+    { loads: [['graph', 1]], method: [['graph', 1]], later: [['tag 1: toggle', 1]] },
+  ],
+  'removes a returned entity from a refreshed collection': [
+    { loads: [['graph', 1]], method: [['line', 1]], changesResult: true },
+  ],
+  'refreshes a collection whose change the request has flushed': [
+    {
+      later: [
+        ['lines: move', 1],
+        ['tag 1: toggle', 1],
+      ],
+    },
+    {
+      method: [
+        ['lines: move', 2],
+        ['tag 1: toggle', 1],
+      ],
+    },
+  ],
+  'does not insert a deleted row again': [
+    { loads: [['graph', 1]], method: [['graph', 1]], collects: true },
+    { method: [['lines: delete', 1]] },
+  ],
+};
+
+const bank = useBank('postgres');
+
+describe.each(IS_FULL_RUN ? [6, 7] : [6])('like em.transactional() of MikroORM %i, a fenced transaction', (version) => {
+  let differences: Record<string, string[]>;
+
+  beforeAll(async () => {
+    const program = version === 7 ? await installForChild('clients') : process.execPath;
+    await bank.query('DELETE FROM nestjs_locked_fences');
+    const options = { url: bank.adminUrl, version, seeds: SEEDS, count: 5, examples: EXAMPLES, build: BUILD };
+    const { code, output } = await runNode(['--expose-gc', SCRIPT, JSON.stringify(options)], { program });
+    if (code !== 0) throw new Error(output);
+    differences = JSON.parse(output) as typeof differences;
+  }, 600_000);
+
+  it.each(Object.keys(EXAMPLES))('%s', (title) => {
+    expect(differences[title]).toEqual([]);
+  });
+
+  it.each(SEEDS)('runs the programs of seed %i', (seed) => {
+    expect(differences[seed]).toEqual([]);
+  });
+});
