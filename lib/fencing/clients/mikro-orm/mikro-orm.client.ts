@@ -1,5 +1,6 @@
 import { type WatchedTransaction, withHooks } from '../../transaction/client-adapter.js';
 import { createView, intercept } from '../../transaction/intercept.js';
+import { checkInternals } from '../../transaction/internals.js';
 import type { StatementMonitor } from '../../transaction/statement.monitor.js';
 import {
   asClient,
@@ -23,7 +24,9 @@ interface Context {
   readonly parentTransaction?: Context;
 }
 
-type Manager = Methods<'getTransactionContext', Context | undefined> & Methods<'getEventManager', object>;
+type Manager = Methods<'getTransactionContext', Context | undefined> &
+  Methods<'getEventManager', object> &
+  Methods<'getDriver', Methods<'execute'>>;
 
 /** For the manager of each transaction: how to connect it to its request. */
 const connectors = new WeakMap<object, (tx: RequestManager) => Cleanup[]>();
@@ -40,7 +43,7 @@ export function mikroOrmTransactions<Client extends WithMethods<'transactional'>
   const transactions: TransactionClient<TransactionOf<Client>> = {
     client,
     transaction: (work) => runTransaction(em as object as RequestManager, work as (tx: object) => Promise<unknown>),
-    query: (tx, sql) => (tx as Methods<'execute'>).execute(sql),
+    query: (tx, sql) => execute(tx as Manager, sql),
     flush: (tx) => (tx as Methods<'flush'>).flush(),
     isInTransaction: (except) => isInMikroOrmTransaction(em) && getRoot(em) !== getRoot(except),
   };
@@ -57,12 +60,20 @@ function findConnection(tx: object): unknown {
   return root && (hasMethods(root, 'getExecutor') ? findKyselyConnection : findKnexConnection)(root);
 }
 
+/** Unlike `em.execute()`, the driver ignores the manager's `signal`, which must not stop a ROLLBACK or a session's reset. */
+function execute(tx: Manager, sql: string): Promise<unknown> {
+  return tx.getDriver().execute(sql, [], 'all', tx.getTransactionContext());
+}
+
 async function runTransaction(em: RequestManager, work: (tx: object) => Promise<unknown>): Promise<unknown> {
   const [request, connect] = findRequest(em);
+  const eventManager = request.getEventManager();
+  let manager: object | undefined;
   let context: unknown;
   try {
     // Without the fork, an entity that was loaded before the lock would be returned with its old values.
     return await request.fork().transactional((tx: RequestManager) => {
+      manager = tx;
       context = tx.getTransactionContext();
       connectors.set(tx, connect);
       return work(tx);
@@ -71,6 +82,9 @@ async function runTransaction(em: RequestManager, work: (tx: object) => Promise<
     // The caller needs the error that has caused the rollback.
     await Promise.allSettled([releaseAfterFailedRollback(context)]);
     throw error;
+  } finally {
+    // A poller forks this manager, and would inherit the subscribers of each earlier transaction, which keep its entities.
+    if (manager) Object.assign(manager, { eventManager });
   }
 }
 
@@ -92,6 +106,10 @@ async function watchMikroOrm(tx: object, monitor: StatementMonitor): Promise<Wat
   const root = getRoot(tx);
   if (!root) return {};
   const isKysely = hasMethods(root, 'getExecutor');
+  const consequence = 'a write can commit outside its fenced transaction';
+  checkInternals('MikroORM', root, isKysely ? ['isCommitted', 'isRolledBack'] : ['isCompleted'], consequence);
+  checkInternals('MikroORM', tx, ['getConnection'], consequence);
+  checkInternals('MikroORM', tx, ['eventManager.dispatchEvent'], 'a hook can fail a call that has committed');
   if (isKysely) refuseLateQueries(root);
   monitor.refuseManualEnd(root);
   await (isKysely ? watchKysely : watchKnex)(root, monitor);
@@ -133,6 +151,10 @@ function refuseManualControl(em: Manager, root: Context, monitor: StatementMonit
       ? createView(getConnection(...args) as object, (name) => (isRefused(name) ? refuse : undefined))
       : getConnection(...args),
   );
-  intercept(em, 'fork', (args, fork) => refuseManualControl(fork(...args) as Manager, root, monitor));
+  intercept(em, 'fork', (args, fork) => {
+    const forked = fork(...args) as Manager;
+    // A later fork must not keep the ended transaction alive.
+    return monitor.isLate && getRoot(forked) !== root ? forked : refuseManualControl(forked, root, monitor);
+  });
   return em;
 }

@@ -1,5 +1,6 @@
 // The internals of MikroORM that the merge after COMMIT uses.
 
+import { checkInternals } from '../../transaction/internals.js';
 import { hasMethods, type Methods } from '../../transaction/transaction-client.js';
 
 export type Values = Record<string, unknown>;
@@ -38,6 +39,7 @@ interface State {
   /** The snapshot: the values in the database. A flush writes what differs from them. */
   __originalEntityData?: Values;
   __initialized: boolean;
+  readonly __managed?: boolean;
   __em: unknown;
   toReference(): object;
 }
@@ -83,6 +85,16 @@ export type Identity = readonly [root: Metadata, hash: string];
 export const getState = ({ __helper: state }: Entity): State => state;
 export const getIdentityMap = (manager: EntityOwner): IdentityMap => manager.getUnitOfWork(false).getIdentityMap();
 export const isCollection = (value: unknown): value is Collection => hasMethods(value, 'isDirty', 'getItems');
+
+/** Warns if the state of a stored entity lacks a field. A missing method needs no check, because calling it throws. */
+export function hasKnownState(entities: readonly Entity[]): boolean {
+  const stored = entities
+    .map(getState)
+    .find((state) => state.__originalEntityData ?? (state.__managed && state.__initialized));
+  const fields = ['__originalEntityData', '__initialized', '__data', '__loadedProperties', '__em'];
+  const consequence = "the request's entities stay stale after COMMIT, and changes to a returned entity are lost";
+  return !stored || checkInternals('MikroORM', stored, fields, consequence);
+}
 
 export function getIdentity(manager: EntityOwner, entity: Entity): Identity {
   return [getState(entity).__meta.root, getIdentityMap(manager).getPkHash(entity)];

@@ -8,7 +8,15 @@
 
 import { acceptAliases, forwardToOriginal, getOriginal, resolveAlias, setOriginal } from './mikro-orm.alias.js';
 import type { Collection, Comparator, Entity, EntityOwner, Identity, Property, Values } from './mikro-orm.entity.js';
-import { findManaged, getIdentityMap, getState, getTarget, isCollection, listProperties } from './mikro-orm.entity.js';
+import {
+  findManaged,
+  getIdentityMap,
+  getState,
+  getTarget,
+  hasKnownState,
+  isCollection,
+  listProperties,
+} from './mikro-orm.entity.js';
 
 interface MergeOptions {
   /** The rows that the transaction has deleted. */
@@ -22,7 +30,9 @@ interface MergeOptions {
 export function mergeEntities(tx: EntityOwner, request: EntityOwner, options: MergeOptions): void {
   const { deleted, addsEntities, getCurrent } = options;
   const [identityMap, comparator] = [getIdentityMap(request), request.getComparator()];
-  const pairs = [...getIdentityMap(tx)].map(getOriginal).flatMap((fresh) => {
+  const entities = [...getIdentityMap(tx)].map(getOriginal);
+  if (!hasKnownState(entities)) return;
+  const pairs = entities.flatMap((fresh) => {
     const own = findManaged(request, fresh);
     return own || addsEntities ? [{ own: getOriginal(own ?? fresh), fresh }] : [];
   });
