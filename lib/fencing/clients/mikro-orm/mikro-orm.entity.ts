@@ -25,7 +25,6 @@ interface Metadata {
   readonly class: object;
   readonly root: Metadata;
   readonly props: readonly Property[];
-  readonly relations: readonly Property[];
   /** The properties that a flush compares with the snapshot. */
   readonly comparableProps: readonly Property[];
 }

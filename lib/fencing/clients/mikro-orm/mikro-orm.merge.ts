@@ -113,8 +113,8 @@ function setRelation(entity: Entity, name: string, value: unknown): void {
 /** Merges the relations that have no column, and points all others to the request's objects. */
 function mergeRelations(own: Entity, fresh: Entity, request: EntityOwner): void {
   const comparator = request.getComparator();
-  const { __meta: meta, __loadedProperties: loaded } = getState(fresh);
-  for (const { name, mappedBy } of meta.relations) {
+  const { __loadedProperties: loaded } = getState(fresh);
+  for (const { name, mappedBy } of listProperties(fresh).filter(({ kind }) => kind !== 'scalar')) {
     const value = fresh[name];
     if (isCollection(value)) {
       own[name] ??= Object.assign(value, { owner: own });

@@ -16,7 +16,7 @@ process.emitWarning = (message) => warnings.push(message);
 
 const SCENARIOS = {
   /** Each call starts in the async context of the previous one. Counts what is left of the first ten in the 15th. */
-  async poller() {
+  async poller(start = run) {
     const [managers, entities] = [[], []];
     const countAlive = (refs) => refs.slice(0, 10).filter((ref) => ref.deref()).length;
     let resume, next, alive;
@@ -24,19 +24,30 @@ const SCENARIOS = {
       managers.push(new WeakRef(tx));
       entities.push(new WeakRef(await client.write(1, managers.length)));
       if (managers.length < 15) {
-        next = new Promise((resolve) => (resume = resolve)).then(() => run(poll));
+        next = new Promise((resolve) => (resume = resolve)).then(() => start(poll));
         return;
       }
       await setImmediate();
       globalThis.gc();
       alive = { managers: countAlive(managers), entities: countAlive(entities) };
     }
-    await run(poll);
+    await start(poll);
     while (managers.length < 15) {
       resume();
       await next;
     }
     return alive;
+  },
+
+  ownPoller: () => SCENARIOS.poller((work) => orm.fork().transactional(work)),
+
+  /** Whether a fork that is created after the transaction keeps it alive. */
+  async laterFork() {
+    const [ended, fork] = await run((tx) => tx).then((tx) => [new WeakRef(tx), tx.fork()]);
+    await run(() => undefined);
+    await setImmediate();
+    globalThis.gc();
+    return { isAlive: ended.deref() !== undefined, accounts: await fork.count('Account') };
   },
 
   /** Counts how often a commit looks at an entity that only the request has. */

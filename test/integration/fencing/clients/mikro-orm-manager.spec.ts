@@ -7,7 +7,7 @@ type Case = readonly [title: string, name: string, expected: unknown];
 
 const SCRIPT = 'test/integration/fencing/clients/mikro-orm-manager.child.mjs';
 const COMMON: readonly Case[] = [
-  ["does not keep a poller's earlier transactions", 'poller', { managers: 0, entities: 0 }],
+  ['is not kept alive by a later fork', 'laterFork', { isAlive: false, accounts: 1 }],
   ["does not scan the request's other entities", 'unrelated', 0],
   [
     'warns once about each missing internal member',
@@ -17,6 +17,13 @@ const COMMON: readonly Case[] = [
       expect.stringMatching(/`is(Completed|Committed)`.*unsafe/),
     ],
   ],
+];
+const POLLER: Case = ["does not keep a poller's earlier transactions", 'poller', { managers: 0, entities: 0 }];
+/** MikroORM 7 links each `TransactionContext` to the previous one. Once this case fails, run `POLLER` on it too. */
+const OWN_POLLER: Case = [
+  "needs the manual's advice on pollers, as em.transactional() does",
+  'ownPoller',
+  { managers: 10, entities: 10 },
 ];
 const ABORTED: Case = [
   "ends and restores its session after the manager's signal is aborted",
@@ -33,7 +40,7 @@ const ABORTED: Case = [
 const bank = useBank('mariadb');
 
 describe.each(IS_FULL_RUN ? [6, 7] : [6])('a fenced transaction of MikroORM %i', (version) => {
-  const cases = version === 7 ? [...COMMON, ABORTED] : COMMON;
+  const cases = version === 7 ? [OWN_POLLER, ABORTED, ...COMMON] : [POLLER, ...COMMON];
   let results: Record<string, unknown>;
 
   beforeAll(async () => {

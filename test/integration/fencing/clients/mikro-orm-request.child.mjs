@@ -171,6 +171,23 @@ const SCENARIOS = {
     return { seen, stored, cards: await sql('SELECT id FROM cards'), json: JSON.parse(JSON.stringify(returned)).tags };
   },
 
+  async serialized() {
+    await em.findOneOrFail(Payment, 1, { populate: ['wallet'] });
+    const wallet = await service.run(() => em.findOneOrFail(Wallet, 1, { populate: ['payments'] }));
+    return JSON.parse(JSON.stringify(wallet)).payments;
+  },
+
+  async deletedLater() {
+    await sql('INSERT INTO cards VALUES (1)');
+    const wallet = await em.findOneOrFail(Wallet, 1);
+    await em.findOneOrFail(Card, 1);
+    wallet.card = await service.run(() => em.findOneOrFail(Card, 1));
+    await em.flush();
+    await service.run(() => void em.remove(em.getReference(Card, 1)));
+    await em.flush();
+    return await sql('SELECT id FROM cards');
+  },
+
   async referenced() {
     await em.findOneOrFail(Wallet, 1);
     const payment = await service.run(() => em.create(Payment, { id: 2, wallet: 1 }));
