@@ -27,7 +27,7 @@ const ALLOWED = {
   unflushedChanges: {
     manual: `${MANUAL}#the-requests-manager`,
     applies: (call) => call.unflushed.length > 0,
-    /** The method does not see them, so it changes other data. */
+    /** The method does not see them, so it works on other data. */
     conflicts: ([a], [b]) => a.split(':')[0] === b.split(':')[0],
   },
   /** A returned entity may be a second object for its row. */

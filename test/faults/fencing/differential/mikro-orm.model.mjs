@@ -57,8 +57,8 @@ const getFirst = (collection) => collection.getItems().toSorted((a, b) => a.id -
 const toggle = (collection, item) => (collection.contains(item) ? collection.remove(item) : collection.add(item));
 
 /**
- * Each step takes the ID of a row and a unique number, and returns an entity. A write's name starts with the data that
- * it changes. It loads both sides of the relations that it changes.
+ * Each step takes the ID of a row and a unique number, and returns an entity. Its name starts with the data that it
+ * changes or depends on. A write loads both sides of the relations that it changes.
  */
 export function defineSteps(em, { Order, Invoice, Line, Tag, Account, Bonus }) {
   const empty = em.config.get('forceUndefined') ? undefined : null;
@@ -78,7 +78,7 @@ export function defineSteps(em, { Order, Invoice, Line, Tag, Account, Bonus }) {
     order: (key) => load(key),
     graph: (key) => load(key, 'lines', 'tags', 'invoice', 'terms'),
     reference: (key) => em.getReference(Order, key),
-    line: async (key) => getFirst((await load(key, 'lines')).lines),
+    'lines: first': async (key) => getFirst((await load(key, 'lines')).lines),
     tag: (key) => em.findOneOrFail(Tag, key, { populate: ['orders.invoice'] }),
     account: (key) => em.findOneOrFail(Account, key),
     bonus: (key) => em.findOneOrFail(Bonus, key),

@@ -27,7 +27,7 @@ const EXAMPLES = {
     { loads: [['graph', 1]], method: [['graph', 1]], later: [['tag 1: toggle', 1]] },
   ],
   'removes a returned entity from a refreshed collection': [
-    { loads: [['graph', 1]], method: [['line', 1]], changesResult: true },
+    { loads: [['graph', 1]], method: [['lines: first', 1]], changesResult: true },
   ],
   'refreshes a collection whose change the request has flushed': [
     {

@@ -178,14 +178,13 @@ const SCENARIOS = {
   },
 
   async deletedLater() {
-    await sql('INSERT INTO cards VALUES (1)');
-    const wallet = await em.findOneOrFail(Wallet, 1);
-    await em.findOneOrFail(Card, 1);
-    wallet.card = await service.run(() => em.findOneOrFail(Card, 1));
+    const payment = await em.findOneOrFail(Payment, 1);
+    await em.findOneOrFail(Wallet, 2);
+    payment.wallet = await service.run(() => em.findOneOrFail(Wallet, 2));
     await em.flush();
-    await service.run(() => void em.remove(em.getReference(Card, 1)));
+    await service.run(() => void em.remove(em.getReference(Wallet, 2)));
     await em.flush();
-    return await sql('SELECT id FROM cards');
+    return await readWallets();
   },
 
   async referenced() {

@@ -25,7 +25,7 @@ const COMMON: readonly Case[] = [
     { seen: [2, ['b'], 0, 2], stored: [{ version: 3, limits_daily: 3, card_id: 2 }], cards: [{ id: 2 }], json: ['b'] },
   ],
   ['serialized', 'serializes the relations that the method has populated', [{ id: 1, wallet: 1 }]],
-  ['deletedLater', 'does not insert a returned entity again after a later call has deleted it', []],
+  ['deletedLater', 'does not insert a returned entity again after a later call has deleted it', [100]],
   ['longLived', 'refreshes the registered manager, but adds no entities to it', { loaded: 0, size: 1 }],
   [
     'referenced',
