@@ -78,7 +78,7 @@ export class CallbackRunner<Tx> {
     const message =
       'The fenced transaction failed before COMMIT. The server rolls it back if it is idle for longer than the lease length. ' +
       "A query on the application's client instead of currentTransaction() can wait that long for a connection or a row. " +
-      'Also move slow work, such as HTTP calls, out of the transaction, or see `cause` for another reason.';
+      'Also move slow work, such as HTTP calls, out of the transaction, or see `cause` for another reason, such as a closed client.';
     return new LockBackendError(message, { ...getErrorContext(this.lease), outcome: 'not-applied', cause });
   }
 

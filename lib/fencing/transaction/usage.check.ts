@@ -35,7 +35,8 @@ export class UsageCheck {
     warn(
       'FENCING',
       `${method} has succeeded ${CALLS_BEFORE_WARNING} times without using its fenced transaction. This is unsafe: queries on the ` +
-        'injected client are neither fenced nor rolled back. Run them on currentTransaction(client), or remove `transaction`.',
+        'injected client are neither fenced nor rolled back. Run them on currentTransaction(client). If the method has only ' +
+        'returned early, call currentTransaction(client) at its start.',
     );
   }
 }

@@ -76,6 +76,8 @@ export function createConnectionView(connection: object, monitor: StatementMonit
   const isMysql2 = core !== undefined && hasMethods(core, 'query', 'promise');
   if (isMysql2) Object.assign(view, { connection: wrap(core, replyAsMysql2) });
   monitor.watchConnection(isMysql2 ? core : connection, 'query', 'execute');
+  // A pool of the driver `mariadb` passes for one of mysql2, but its batches bypass those methods.
+  if (hasMethods(connection, 'batch')) monitor.seesStatements = false;
   return view;
 }
 

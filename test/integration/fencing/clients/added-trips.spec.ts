@@ -159,6 +159,19 @@ describe.each(ENGINES)('the round trips of a fenced transaction on %s', (engine)
   });
 
   if (engine !== 'postgres') {
+    it('include a confirmation on an imitation of the driver `mariadb`, whose batch() is not watched', async () => {
+      const pool = createPool({ uri: proxy.url, connectionLimit: 1 });
+      close = () => pool.end();
+      const getConnection = async () => Object.assign(await pool.getConnection(), { batch: () => undefined });
+      const calling = fencedTransaction(
+        mysql2Transactions({ getConnection }),
+        await createLocker().acquire('key'),
+        (tx) => tx.query(WITHDRAW),
+      );
+      const requests = await record(() => calling);
+      expect(requests).toContainEqual(expect.stringMatching(/FROM .nestjs_locked_fences. WHERE resource = X'\w+'$/));
+    });
+
     it('include the reset of the session if the pool does not queue requests', async () => {
       const pool = createPool({ uri: proxy.url, connectionLimit: 1, waitForConnections: false });
       close = () => pool.end();
