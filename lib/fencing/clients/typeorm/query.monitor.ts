@@ -86,30 +86,39 @@ export class QueryMonitor {
   async #query(args: unknown[]): Promise<unknown> {
     const sql = String(args[0]);
     const isEnding = ending.getStore()?.runner === this.runner;
+    const isOwnCommit = isEnding && sql === 'COMMIT';
     if (!isEnding) this.#assertInTime();
-    if (this.#phase === 'callback' || (this.#phase === 'before commit' && !(isEnding && sql === 'COMMIT')))
-      this.#refuseControl(sql);
-    if (this.#phase !== 'rollback' && !/^ROLLBACK\b/i.test(sql) && this.outcome !== 'committed') this.assertOpen();
-    let finish!: () => void;
-    const running = new Promise<void>((resolve) => (finish = resolve));
-    this.#runningQueries.add(running);
-    // Recorded before it is sent, because COMMIT could otherwise queue up behind it.
-    const isRollback = /^ROLLBACK$/i.test(sql);
-    if (isRollback) this.#abortedBy ??= this.#lastFailure ?? { error: createManualRollbackError() };
+    if (!isOwnCommit) this.#refuseControl(sql);
+    if (this.#needsOpenTransaction(sql)) this.assertOpen();
+
+    const finish = this.#addRunningQuery();
     try {
-      if (isEnding && sql === 'COMMIT' && this.#sendCommit && !this.outcome)
-        return await this.#commit(this.#sendCommit, args);
-      const result = await this.#send(...args);
-      if (isRollback) this.outcome ??= 'rolled back';
-      return result;
+      if (isOwnCommit && this.#sendCommit && !this.outcome) return await this.#commit(this.#sendCommit, args);
+      return await (/^ROLLBACK$/i.test(sql) ? this.#rollBack(args) : this.#send(...args));
     } catch (error) {
       this.#lastFailure = { error };
       if (endsMysqlTransaction(error)) this.#abortedBy = this.#lastFailure;
       throw error;
     } finally {
-      this.#runningQueries.delete(running);
       finish();
     }
+  }
+
+  /** A rollback is always allowed, and so are the queries of subscribers once the outcome is decided. */
+  #needsOpenTransaction(sql: string): boolean {
+    const isDecided = this.#phase === 'rollback' || this.outcome === 'committed';
+    return !isDecided && !/^ROLLBACK\b/i.test(sql);
+  }
+
+  /** @returns a function to call when the query has ended */
+  #addRunningQuery(): () => void {
+    let finish!: () => void;
+    const running = new Promise<void>((resolve) => (finish = resolve));
+    this.#runningQueries.add(running);
+    return () => {
+      this.#runningQueries.delete(running);
+      finish();
+    };
   }
 
   /** @throws LockUsageError if the application's query is late */
@@ -122,6 +131,7 @@ export class QueryMonitor {
 
   /** @throws LockUsageError if a query of the callback or of a subscriber would end a fenced transaction */
   #refuseControl(sql: string): void {
+    if (this.#phase !== 'callback' && this.#phase !== 'before commit') return;
     // TypeORM itself sends this ROLLBACK if an earlier error prevents a nested transaction from starting.
     if (!this.fencedOn || sql === 'ROLLBACK') return;
     if (controlsTransaction(sql, this.fencedOn)) {
@@ -134,6 +144,14 @@ export class QueryMonitor {
           'nor fenced. Move the statement out of the transaction, or use DELETE instead of TRUNCATE.',
       );
     }
+  }
+
+  async #rollBack(args: unknown[]): Promise<unknown> {
+    // Recorded before it is sent, because COMMIT could otherwise queue up behind it.
+    this.#abortedBy ??= this.#lastFailure ?? { error: createManualRollbackError() };
+    const result = await this.#send(...args);
+    this.outcome ??= 'rolled back';
+    return result;
   }
 
   async #commit(sendCommit: SendCommit, [, ...rest]: unknown[]): Promise<unknown> {
