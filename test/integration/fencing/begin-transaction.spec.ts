@@ -16,7 +16,7 @@ function createStub(failing: Partial<QueryRunner> = {}): { source: DataSource; c
     query: record('query'),
     ...failing,
   };
-  return { source: { createQueryRunner: () => runner } as unknown as DataSource, calls };
+  return { source: { options: {}, createQueryRunner: () => runner } as unknown as DataSource, calls };
 }
 
 function failWith(message: string): () => Promise<never> {

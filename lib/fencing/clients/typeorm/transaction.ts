@@ -3,6 +3,7 @@ import { LockUsageError } from '../../../core/contract/errors.js';
 import type { SqlEngine } from '../../../sql-common/engine.js';
 import { warnAfterCommit } from '../../transaction/transaction.errors.js';
 import { guardAgainstDeadlock } from './deadlock.guard.js';
+import { closeOnDestroy } from './postgres.shutdown.js';
 import { QueryMonitor, type SendCommit } from './query.monitor.js';
 
 /** A transaction isolation level. Ignored on SQLite, where transactions are always serializable. */
@@ -50,9 +51,13 @@ export async function beginTransaction(
   { isolation, connect, afterBegin, restore }: BeginOptions,
 ): Promise<OpenTransaction> {
   const runner = source.createQueryRunner();
-  await connect?.(runner);
+  const connecting = connect?.(runner);
+  const stopWatching =
+    source.options.type === 'postgres' ? await closeOnDestroy(source.driver, runner, connecting) : undefined;
+  await connecting;
   let hasBegun = false;
   const close = async (): Promise<void> => {
+    stopWatching?.();
     // There is nothing to restore if the transaction never began or the connection is already gone.
     if (hasBegun && !runner.isReleased) await restore?.(runner).catch(() => undefined);
     await runner.release();
