@@ -7,36 +7,57 @@ import { getSql } from '../../transaction/transaction-control.js';
  * statements in autocommit mode: deadlock (1213), row changed since it was read (1020), and too many row locks (1206).
  */
 const TRANSACTION_ENDING_ERRNOS = new Set<unknown>([1213, 1020, 1206]);
+/** With `innodb_rollback_on_timeout`, this error ends the transaction too. */
+const LOCK_WAIT_TIMEOUT = 1205;
+const SERVER_STATUS_IN_TRANS = 1;
 
 export function endsMysqlTransaction(error: unknown): boolean {
-  return TRANSACTION_ENDING_ERRNOS.has((Object(error) as { readonly errno?: unknown }).errno);
+  return TRANSACTION_ENDING_ERRNOS.has(getErrno(error));
+}
+
+function getErrno(error: unknown): unknown {
+  return (Object(error) as { readonly errno?: unknown }).errno;
+}
+
+/** An error reply has no status flags, so this sends an empty statement. If that fails, the answer is no. */
+function isInTransaction(send: Method): Promise<boolean> {
+  return new Promise((resolve) => {
+    send('DO 0', (_error: unknown, { serverStatus = 0 } = {}) =>
+      resolve((serverStatus & SERVER_STATUS_IN_TRANS) !== 0),
+    );
+  });
 }
 
 /**
  * Hands the statements of a MySQL or MariaDB connection to its driver one at a time, and fails those that follow a
- * deadlock, except ROLLBACK. In the driver's own queue, they would run and commit.
+ * deadlock or a similar error, except ROLLBACK. In the driver's own queue, they would run and commit.
  *
  * @returns a function that removes the guard, and waits for the statements that it has accepted
  */
 export function guardAgainstDeadlock(connection: object): () => Promise<unknown> {
   let previous: Promise<unknown> = Promise.resolve();
   let deadlock: unknown;
-  const record = (error: unknown): void => {
-    if (endsMysqlTransaction(error)) deadlock ??= error;
+  const record = async (error: unknown, send: Method): Promise<void> => {
+    const hasEnded =
+      getErrno(error) === LOCK_WAIT_TIMEOUT ? !(await isInTransaction(send)) : endsMysqlTransaction(error);
+    if (hasEnded) deadlock ??= error;
   };
   const streamInTurn = (args: unknown[], send: Method): unknown => {
     // The caller needs the stream of rows immediately.
     const unsent = createStream(connection, args);
     const stream = unsent ?? send(...args);
     if (!(stream instanceof EventEmitter)) return stream;
-    const ended = waitForEnd(stream.on('error', record), connection);
+    let failure: unknown;
+    stream.on('error', (error: unknown) => (failure ??= error));
+    const ended = waitForEnd(stream, connection);
     previous = previous
       .then(() => {
         if (deadlock) stream.emit('error', deadlock);
         else if (unsent) send(unsent);
       })
       .catch((error: unknown) => stream.emit('error', error))
-      .then(() => ended);
+      .then(() => ended)
+      .then(() => record(failure, send));
     return stream;
   };
   const remove = intercept(connection, 'query', (args, send) => {
@@ -50,8 +71,8 @@ export function guardAgainstDeadlock(connection: object): () => Promise<unknown>
     previous = previous
       .then(sendInTurn)
       .catch((error: unknown) => [error])
-      .then((reply) => {
-        record(reply[0]);
+      .then(async (reply) => {
+        await record(reply[0], send);
         callback(...reply);
       });
     return undefined;
