@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import type { DataSource, QueryRunner } from 'typeorm';
 import { beginTransaction, runAndCommit } from '../../../lib/fencing/clients/typeorm/transaction.js';
 
@@ -12,6 +13,7 @@ function createStub(failing: Partial<QueryRunner> = {}): { source: DataSource; c
     commitTransaction(this: QueryRunner) {
       return this.query('COMMIT');
     },
+    connect: () => Promise.resolve({ destroy: record('destroy') }),
     release: record('release'),
     query: record('query'),
     ...failing,
@@ -32,12 +34,13 @@ describe('beginTransaction()', () => {
     expect(calls).toEqual(['release']);
   });
 
-  it('throws the original error and releases the connection, even if the settings cannot be restored', async () => {
+  it('throws the original error and closes the connection if the settings cannot be restored', async () => {
     const { source, calls } = createStub();
     await expect(
       beginTransaction(source, { afterBegin: failWith('refused'), restore: failWith('not restored') }),
     ).rejects.toThrow('refused');
-    expect(calls).toEqual(['begin', 'release']);
+    await setImmediate();
+    expect(calls).toEqual(['begin', 'destroy', 'release']);
   });
 
   it('returns a transaction that succeeds even if the settings cannot be restored after COMMIT', async () => {
@@ -48,6 +51,7 @@ describe('beginTransaction()', () => {
     });
     const commit = { engine: 'postgres', sendCommit: () => Promise.resolve(void calls.push('commit')) } as const;
     expect(await runAndCommit(transaction, () => Promise.resolve('done'), commit)).toBe('done');
-    expect(calls).toEqual(['begin', 'commit', 'release']);
+    await setImmediate();
+    expect(calls).toEqual(['begin', 'commit', 'destroy', 'release']);
   });
 });

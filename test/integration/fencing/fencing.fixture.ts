@@ -32,6 +32,8 @@ export const FIXTURE_ENGINES: readonly FixtureEngine[] = ['sqlite', 'postgres', 
 
 interface StartOptions {
   readonly tables?: boolean;
+  /** Settings of the server. */
+  readonly config?: Record<string, string>;
   readonly sqliteEngine?: SqliteDriverName;
 }
 
@@ -49,10 +51,12 @@ export class FencingFixture {
 
   static async start(
     engine: FixtureEngine,
-    { tables = true, sqliteEngine }: StartOptions = {},
+    { tables = true, sqliteEngine, config }: StartOptions = {},
   ): Promise<FencingFixture> {
     const fixture =
-      engine === 'sqlite' ? await FencingFixture.#startSqlite(sqliteEngine) : await FencingFixture.#startServer(engine);
+      engine === 'sqlite'
+        ? await FencingFixture.#startSqlite(sqliteEngine)
+        : await FencingFixture.#startServer(engine, config);
     if (tables) {
       await fixture.createTable(fenceTableDdl(engine), 'nestjs_locked_fences');
       await fixture.createTable(STOCK_DDL, 'stock');
@@ -66,8 +70,8 @@ export class FencingFixture {
     return new FencingFixture('sqlite', join(folder, 'shop.db'), undefined, remove, sqliteEngine);
   }
 
-  static async #startServer(engine: 'postgres' | 'mariadb'): Promise<FencingFixture> {
-    const server = await startSqlServer(engine, { config: { max_connections: '120' } });
+  static async #startServer(engine: 'postgres' | 'mariadb', config = {}): Promise<FencingFixture> {
+    const server = await startSqlServer(engine, { config: { max_connections: '120', ...config } });
     return new FencingFixture(engine, server.url, server, () => server.stop());
   }
 

@@ -14,6 +14,13 @@ import type { Statement } from '../../check/statement.js';
 import type { EngineAdapter } from './engine.adapter.js';
 import type { FencedTransactionOptions } from './transaction.js';
 
+/** If the second or third is set, it overrides the first. */
+const MARIADB_IDLE_TIMEOUTS = [
+  'idle_transaction_timeout',
+  'idle_write_transaction_timeout',
+  'idle_readonly_transaction_timeout',
+];
+
 /**
  * The fencing check of one transaction. It also sets the server-side timeouts that abort the transaction of a paused
  * process. Without them, its fence rows would stay locked and block every later holder.
@@ -57,29 +64,29 @@ function createSqliteCheck(table: string | undefined): FencingCheck {
 
 /** The first upsert also sets the idle timeout, which saves a round trip. */
 function createMariadbCheck(table: string, seconds: number): FencingCheck {
-  const setIdleTimeout = `SET @nestjs_locked_idle = @@idle_transaction_timeout; SET SESSION idle_transaction_timeout = ${seconds}`;
+  const session = changeSession(MARIADB_IDLE_TIMEOUTS, seconds);
   return {
     raise: (runner, fences) =>
       checkFences(fences, async (batch) => {
         const upsert = `SET STATEMENT innodb_lock_wait_timeout = ${seconds} FOR ${buildMysqlUpsert(table, batch)}`;
-        await runner.query(batch[0] === fences[0] ? `BEGIN NOT ATOMIC ${setIdleTimeout}; ${upsert}; END` : upsert);
+        await runner.query(batch[0] === fences[0] ? `BEGIN NOT ATOMIC ${session.apply}; ${upsert}; END` : upsert);
         return await queryRows(runner, buildMysqlRead(table, batch));
       }),
-    restore: (runner) => restoreIdleTimeout(runner, 'idle_transaction_timeout'),
+    restore: session.restore,
   };
 }
 
 function createMysqlCheck(table: string, idleSeconds: number | undefined): FencingCheck {
+  const session = idleSeconds === undefined ? undefined : changeSession(['wait_timeout'], idleSeconds);
   return {
     async raise(runner, fences) {
-      if (idleSeconds !== undefined)
-        await runner.query(`SET @nestjs_locked_idle = @@SESSION.wait_timeout, SESSION wait_timeout = ${idleSeconds}`);
+      if (session) await runner.query(session.apply);
       await checkFences(fences, async (batch) => {
         await runner.query(buildMysqlUpsert(table, batch));
         return await queryRows(runner, buildMysqlRead(table, batch));
       });
     },
-    restore: idleSeconds === undefined ? undefined : (runner) => restoreIdleTimeout(runner, 'wait_timeout'),
+    restore: session?.restore,
   };
 }
 
@@ -87,9 +94,20 @@ async function queryRows(runner: QueryRunner, sql: string): Promise<Row[]> {
   return (await runner.query(sql)) as Row[];
 }
 
-async function restoreIdleTimeout(runner: QueryRunner, setting: string): Promise<void> {
-  const connection = (await runner.connect()) as { query(sql: string, done: () => void): unknown };
-  // No need to await: a connection runs statements in order, so this one finishes before those of its next user.
-  // Errors are ignored, because a closed connection has nothing to restore.
-  connection.query(`SET SESSION ${setting} = @nestjs_locked_idle`, () => undefined);
+/** Returns the statement that saves and changes these settings, and the function that restores them. */
+function changeSession(names: readonly string[], value: number): { apply: string } & Pick<FencingCheck, 'restore'> {
+  const changes = names.map((name) => `@nestjs_locked_${name} = @@SESSION.${name}, SESSION ${name} = ${value}`);
+  const resets = names.map((name) => `SESSION ${name} = @nestjs_locked_${name}`);
+  return {
+    apply: `SET ${changes.join(', ')}`,
+    async restore(runner) {
+      // The runner itself refuses queries by now.
+      const connection = (await runner.connect()) as {
+        query(sql: string, done: (error: Error | null) => void): unknown;
+      };
+      await new Promise<void>((resolve, reject) => {
+        connection.query(`SET ${resets.join(', ')}`, (error) => (error ? reject(error) : resolve()));
+      });
+    },
+  };
 }

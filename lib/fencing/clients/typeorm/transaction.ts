@@ -41,7 +41,7 @@ interface BeginOptions {
   readonly connect?: ((runner: QueryRunner) => Promise<void>) | undefined;
   /** Runs as the first step inside the transaction. */
   readonly afterBegin: (runner: QueryRunner) => Promise<void>;
-  /** Runs after the transaction has ended, before the connection is released. */
+  /** Runs in the background after the transaction has ended, before the connection is released. */
   readonly restore?: ((runner: QueryRunner) => Promise<void>) | undefined;
 }
 
@@ -59,8 +59,9 @@ export async function beginTransaction(
   const close = async (): Promise<void> => {
     stopWatching?.();
     // There is nothing to restore if the transaction never began or the connection is already gone.
-    if (hasBegun && !runner.isReleased) await restore?.(runner).catch(() => undefined);
-    await runner.release();
+    if (!restore || !hasBegun || runner.isReleased) await runner.release();
+    // The outcome is known, so the caller neither waits for this nor fails with it.
+    else void Promise.allSettled([restoreAndRelease(runner, restore(runner))]);
   };
   try {
     await runner.startTransaction(isolation);
@@ -72,6 +73,14 @@ export async function beginTransaction(
     await close();
     throw error;
   }
+}
+
+/** Returns the connection to the pool once its session is restored. Closes it if that fails. */
+async function restoreAndRelease(runner: QueryRunner, restoring: Promise<void>): Promise<void> {
+  // Code that has kept the runner must not stream on it or release it in the meantime.
+  Object.assign(runner, { isReleased: true });
+  await restoring.catch(() => destroyConnection(runner));
+  await Object.assign(runner, { isReleased: false }).release();
 }
 
 /** How to end a transaction. */
@@ -143,8 +152,8 @@ async function forceRollBack(runner: QueryRunner): Promise<void> {
 }
 
 /**
- * Closes a connection that could not be rolled back, so that the pool does not reuse it. A driver can time out a
- * statement and still leave the connection open.
+ * Closes a connection that could not be rolled back or restored, so that the pool does not reuse it. A driver can time
+ * out a statement and still leave the connection open.
  */
 async function destroyConnection(runner: QueryRunner): Promise<void> {
   const connection = (await runner.connect().catch(() => undefined)) as
