@@ -8,6 +8,7 @@ import {
   type StoredHold,
   type Wish,
 } from '../contract/backend.js';
+import { detached, getCaller } from '../lease/current-lease.js';
 import { OPERATION_TIMEOUT_MS } from '../contract/deadline.js';
 import type { TimerQueue } from '../util/timer-queue.js';
 import { BackgroundWork } from './background-work.js';
@@ -225,7 +226,8 @@ export class BackendClient {
     if (this.#closed) return Promise.reject(new LockShutdownError({ key, backend: this.backend.name }));
     try {
       // A custom backend may return a plain value instead of a promise.
-      return Promise.resolve(call());
+      // If it uses the application's DataSource, its queries must not join the caller's transaction.
+      return Promise.resolve(getCaller() ? detached(call) : call());
     } catch (error) {
       return Promise.reject(error instanceof Error ? error : new Error(String(error)));
     }

@@ -74,7 +74,8 @@ function dropIfFinished(scope: LeaseScope): boolean {
  * leases, so it waits for their keys. Unlike with {@link detached}, it inherits them: `currentLease()` still finds them.
  */
 export function runAsSeparateCaller<T>(work: () => T): T {
-  if (!scopes.getStore()) return work();
+  // A transaction under a claim or a manual lease has a caller, but no scope.
+  if (!scopes.getStore() && !getCaller()) return work();
   const all = listScopes();
   // A task that has outlived its lost lease passes that lease on, so that the work fails its fencing check.
   const innermost = all.find(hasLease);
@@ -104,6 +105,11 @@ export function getCaller(): object | undefined {
 /** Whether the current async context has inherited leases. */
 export function isSeparateCaller(): boolean {
   return inheritedScopes.getStore() !== undefined;
+}
+
+/** Each separate caller has its own list, so the list also identifies it. */
+export function getInheritedScopes(): readonly LeaseScope[] | undefined {
+  return inheritedScopes.getStore();
 }
 
 /** Returns the leases that the current async context holds, including those already released or lost. */

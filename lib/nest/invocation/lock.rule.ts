@@ -55,7 +55,7 @@ export interface TransactionOption {
    *
    * Only queries on the transaction's client are part of the transaction. Get it with `currentTransaction(client)` from
    * 'nestjs-locked/fencing', or for TypeORM with `currentTransaction()` from 'nestjs-locked/typeorm'. An injected client
-   * or repository uses a different connection.
+   * or repository uses a different connection, unless LockModule has `joinRepositories: true` for TypeORM.
    *
    * Requires the fence table. See `fencedTransaction`.
    */

@@ -61,6 +61,11 @@ export interface LockModuleOptions extends ConfiguredLockOptions, ReportingOptio
    * length. Registered clients, PostgreSQL and MariaDB always have this timeout. Default: `false`.
    */
   readonly mysqlIdleTimeout?: boolean | undefined;
+  /**
+   * Whether all TypeORM queries of a method with `transaction` run in its transaction, including those of injected
+   * repositories. Otherwise only the queries on `currentTransaction()` do. Default: `false`.
+   */
+  readonly joinRepositories?: boolean | undefined;
 }
 
 /** The interface of the class passed to `useClass` or `useExisting` in `LockModule.forRootAsync`. */

@@ -64,6 +64,7 @@ export class ApplicationTransactionRunner implements TransactionRunner, OnApplic
     private readonly options: LockModuleOptions,
   ) {
     parseBoolean('mysqlIdleTimeout', options.mysqlIdleTimeout ?? false);
+    parseBoolean('joinRepositories', options.joinRepositories ?? false);
     this.#managerFinder = new ScopedManagerFinder(moduleRef);
     this.detector.addProbe(() => clientScopes.findOpen() !== undefined);
     for (const [name, client] of parseClients(options.transactions)) {

@@ -10,7 +10,15 @@ import { checkBackend } from '../lifecycle/backend.check.js';
 import { LockerRegistry } from './locker.registry.js';
 
 /** Options that the module handles itself. All others are lock defaults, which the Locker validates. */
-const MODULE_OPTIONS = new Set(['backend', 'backends', 'quota', 'shutdown', 'transactions', 'mysqlIdleTimeout']);
+const MODULE_OPTIONS = new Set([
+  'backend',
+  'backends',
+  'quota',
+  'shutdown',
+  'transactions',
+  'mysqlIdleTimeout',
+  'joinRepositories',
+]);
 
 const UNDEFINED_BACKEND =
   "is undefined. If it comes from an environment variable, is that variable set? Pass a URL such as 'redis://localhost:6379', " +

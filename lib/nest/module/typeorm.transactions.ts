@@ -17,7 +17,7 @@ export interface TransactionSource {
 export async function findTypeOrmDataSource(
   moduleRef: ModuleRef,
   name: string,
-  { mysqlIdleTimeout }: LockModuleOptions,
+  { mysqlIdleTimeout, joinRepositories }: LockModuleOptions,
   detector: OpenTransactionDetector,
 ): Promise<TransactionSource> {
   const { loadTypeOrm, getDataSourceToken } = await import('../../backends/typeorm/load-typeorm.js');
@@ -28,7 +28,8 @@ export async function findTypeOrmDataSource(
   const dataSource = moduleRef.get<never>(getDataSourceToken(DataSource, name), { strict: false });
   detector.addProbe(() => findCurrentTransaction() !== undefined);
   return {
-    run: (held, tick, callback) => fencedTransaction(dataSource, held, { tick, mysqlIdleTimeout }, callback),
+    run: (held, tick, callback) =>
+      fencedTransaction(dataSource, held, { tick, mysqlIdleTimeout, joinRepositories }, callback),
     findProblem: () => findFenceTableProblem(dataSource),
   };
 }

@@ -2,7 +2,12 @@ import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../../core/contract/errors.js';
 import type { Lease } from '../../../core/lease/lease.js';
 import type { LeaseSet } from '../../../core/lease/lease-set.js';
-import { adviseOnMissingTransaction, encloses, TransactionScopes } from '../../transaction/transaction-scopes.js';
+import {
+  adviseOnMissingTransaction,
+  encloses,
+  type TransactionOrigin,
+  TransactionScopes,
+} from '../../transaction/transaction-scopes.js';
 import { getDataSource, unwrapDataSource } from './data-source.js';
 
 /** A scope has the application's DataSource, even if the transaction runs on the dedicated SQLite connection. */
@@ -43,6 +48,11 @@ export function currentTransaction(): EntityManager {
 /** Like {@link currentTransaction}, but returns `undefined` if no transaction is open. */
 export function findCurrentTransaction(): EntityManager | undefined {
   return scopes.findOpen()?.tx;
+}
+
+/** Returns the innermost transaction of this DataSource around the calling code, even if it has ended. */
+export function findTransactionScope(dataSource: DataSource): TransactionOrigin | undefined {
+  return scopes.find(({ client }) => client === dataSource);
 }
 
 /** Whether the calling code was started inside a transaction that is still open, even one of another caller. */

@@ -1,5 +1,6 @@
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
-import { assertKnownOptions } from '../../../core/contract/option-checks.js';
+import { assertKnownOptions, parseBoolean } from '../../../core/contract/option-checks.js';
+import type { InternalLease } from '../../../core/lease/internal-lease.js';
 import type { Lease } from '../../../core/lease/lease.js';
 import type { LeaseSet } from '../../../core/lease/lease-set.js';
 import type { Claim } from '../../../core/recipes/claims/claim.js';
@@ -7,12 +8,14 @@ import { unwrapDriverError } from '../../../sql-common/diagnosis.js';
 import { toFenceError } from '../../check/fence.diagnosis.js';
 import { toTransactionLease } from '../../transaction/to-transaction-lease.js';
 import { isClosedConnection, toLostError } from '../../transaction/transaction.errors.js';
-import { getErrorContext, hasTimeLeft } from '../../transaction/transaction-leases.js';
+import { getErrorContext, hasTimeLeft, toLeaseArray } from '../../transaction/transaction-leases.js';
 import { assertNoOpenTransaction, runInTransactionScope } from './current-transaction.js';
 import { beginFencedTransaction } from './fenced-transaction.starter.js';
 import { unwrapDataSource } from './data-source.js';
 import { createEngineAdapter } from './engine.adapter.js';
 import { explainIdleTimeout, isRunnerReleasedError } from './idle-timeout.js';
+import { JoinedTransaction } from './joining/joined.transaction.js';
+import { QueryRouter } from './joining/query.router.js';
 import { connectFromPool } from './pool.js';
 import type { SendCommit } from './query.monitor.js';
 import { runAndCommit, type FencedTransactionOptions } from './transaction.js';
@@ -65,7 +68,8 @@ export async function fencedTransaction<T>(
   ...rest: readonly [Work<T>] | readonly [FencedTransactionOptions, Work<T>]
 ): Promise<T> {
   const [options, work] = rest.length === 1 ? [{}, rest[0]] : rest;
-  assertKnownOptions(options, ['isolation', 'table', 'tick', 'mysqlIdleTimeout']);
+  assertKnownOptions(options, ['isolation', 'table', 'tick', 'mysqlIdleTimeout', 'joinRepositories']);
+  const joins = parseBoolean('joinRepositories', options.joinRepositories ?? false);
   const lease = toTransactionLease(held);
   lease.assertHeld();
   assertNoOpenTransaction(given, lease);
@@ -91,11 +95,17 @@ export async function fencedTransaction<T>(
   };
   const explainLoss = (error: unknown): unknown =>
     progress.isCommitting || !isClosedRunner(error) ? undefined : toLostError(lease, error);
+  const router = new QueryRouter(dataSource, getMethodName(lease));
   try {
-    return await adapter.run(mayWait, async (source) => {
+    const result = await adapter.run(mayWait, async (source) => {
       const transaction = await beginFencedTransaction(source, adapter, lease, options);
       progress.hasBegun = true;
-      const runWork = (manager: EntityManager): Promise<T> => runInTransactionScope(dataSource, manager, work, lease);
+      const runWork = (manager: EntityManager): Promise<T> => {
+        const joined = joins
+          ? new JoinedTransaction(dataSource, transaction.runner, adapter.engine, options.isolation)
+          : undefined;
+        return runInTransactionScope(dataSource, manager, () => router.run(joined, () => work(manager)), lease);
+      };
       const run = (): Promise<T> =>
         runAndCommit(transaction, runWork, { engine: adapter.engine, sendCommit, assertHeld }).catch(
           (error: unknown) => {
@@ -104,7 +114,10 @@ export async function fencedTransaction<T>(
         );
       return await (adapter.engine === 'postgres' ? explainIdleTimeout(transaction, context, run) : run());
     });
+    router.end('committed');
+    return result;
   } catch (error) {
+    router.end('rolled back');
     if (progress.hasBegun) throw error;
     const { engine, schema } = adapter;
     throw (
@@ -112,6 +125,11 @@ export async function fencedTransaction<T>(
       toFenceError(error, { engine, schema, table: options.table, typeorm: dataSource.options }, context)
     );
   }
+}
+
+/** Returns the name of the `@Locked` method that holds the lease. A claim has no settings. */
+function getMethodName(lease: Lease | LeaseSet): string | undefined {
+  return (toLeaseArray(lease)[0] as Partial<InternalLease> | undefined)?.settings?.method;
 }
 
 /** Only TypeORM's own errors count, because the callback may also use other sockets. */

@@ -14,6 +14,7 @@ import type { FencingToken } from '../../check/fencing-token.js';
 import { castToBigInt } from '../../check/statement.js';
 import type { SqlEngine } from '../../../sql-common/engine.js';
 import { getDataSource } from './data-source.js';
+import { isJoined } from './joining/joined.transaction.js';
 
 /** Options of {@link fencedUpdate}. */
 export interface FencedUpdateOptions {
@@ -65,9 +66,9 @@ export async function fencedUpdate<E extends ObjectLiteral>(
   // after the UPDATE.
   return await readFromPrimary(manager, async (runner) => {
     const selectByToken = (comparison: '>' | '='): SelectQueryBuilder<E> =>
-      selectMatchingRows(manager, entity, where)
-        .setQueryRunner(runner)
-        .andWhere(`row.${property} ${comparison} ${token}`, { fencingToken: String(fence.token) });
+      selectMatchingRows(runner, entity, where).andWhere(`row.${property} ${comparison} ${token}`, {
+        fencingToken: String(fence.token),
+      });
     if ((await selectByToken('>').getOne()) === null) return (await selectByToken('=').getMany()).length;
     throw new StaleTokenError({ key: fence.storeKey, backend: fence.backend });
   });
@@ -103,11 +104,16 @@ function getEngine(manager: EntityManager): SqlEngine {
  * could return an older snapshot.
  */
 function selectMatchingRows<E extends ObjectLiteral>(
-  manager: EntityManager,
+  runner: QueryRunner,
   entity: EntityTarget<E>,
   where: FindOptionsWhere<E>,
 ): SelectQueryBuilder<E> {
-  const query = manager.createQueryBuilder(entity, 'row').withDeleted().where(where);
-  const needsLockingRead = manager.queryRunner?.isTransactionActive === true && getEngine(manager) !== 'sqlite';
+  // TypeORM refuses a locking read unless the runner reports a transaction.
+  const reader =
+    isJoined(runner) && !runner.isTransactionActive
+      ? (Object.create(runner, { isTransactionActive: { value: true } }) as QueryRunner)
+      : runner;
+  const query = runner.manager.createQueryBuilder(entity, 'row', reader).withDeleted().where(where);
+  const needsLockingRead = reader.isTransactionActive && getEngine(runner.manager) !== 'sqlite';
   return needsLockingRead ? query.setLock('pessimistic_read') : query;
 }

@@ -1,5 +1,6 @@
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../../core/contract/errors.js';
+import { detached } from '../../../core/lease/current-lease.js';
 import type { SqlEngine } from '../../../sql-common/engine.js';
 import { warnAfterCommit } from '../../transaction/transaction.errors.js';
 import { guardAgainstDeadlock } from './deadlock.guard.js';
@@ -26,6 +27,11 @@ export interface FencedTransactionOptions {
    * always do. Without it, a paused holder blocks the next one until it resumes. Default: `false`.
    */
   readonly mysqlIdleTimeout?: boolean | undefined;
+  /**
+   * Whether the callback's other queries on this DataSource also run in the transaction: those of repositories, query
+   * builders, Active Record and `dataSource.query()`. Nested transactions become savepoints. Default: `false`.
+   */
+  readonly joinRepositories?: boolean | undefined;
 }
 
 /** An open transaction with exclusive use of its connection. */
@@ -50,7 +56,8 @@ export async function beginTransaction(
   source: DataSource,
   { isolation, connect, afterBegin, restore }: BeginOptions,
 ): Promise<OpenTransaction> {
-  const runner = source.createQueryRunner();
+  // The caller may be a task of an earlier transaction, whose writes on the pool cause a warning.
+  const runner = detached(() => source.createQueryRunner());
   const connecting = connect?.(runner);
   const stopWatching =
     source.options.type === 'postgres' ? await closeOnDestroy(source.driver, runner, connecting) : undefined;

@@ -20,6 +20,7 @@ console.log = console.warn = () => undefined;
 
 const { client, url, adminUrl, seed, count } = JSON.parse(process.argv[2]);
 const db = await (url.startsWith('mongodb') ? openMongodb : openSql)({ client, url, adminUrl, poolSize: POOL_SIZE });
+const { runMethod = (work) => work(), runListener = (listener) => listener() } = db;
 
 const METHODS = {
   fenced: { transaction: true },
@@ -30,18 +31,18 @@ const METHODS = {
 
 class Service {}
 for (const [name, options] of Object.entries(METHODS)) {
-  const method = { value: async (_keys, work) => await work(), configurable: true, writable: true };
+  const method = { value: async (_keys, work) => await runMethod(work), configurable: true, writable: true };
   const decorated = Reflect.decorate([Locked((keys) => keys, options)], Service.prototype, name, method);
   Object.defineProperty(Service.prototype, name, decorated);
 }
 
 const imports = [
   EventEmitterModule.forRoot(),
-  LockModule.forRoot({ backend: memory(), transactions: db.transactions }),
+  LockModule.forRoot({ backend: memory(), transactions: db.transactions, joinRepositories: db.joinRepositories }),
 ];
 const root = { module: class App {}, imports, providers: [Service, ...(db.providers ?? [])] };
 const app = await NestFactory.createApplicationContext(root, { logger: false });
-const events = app.get(EventEmitter2).on('event', (listener) => listener());
+const events = app.get(EventEmitter2).on('event', runListener);
 const ledger = { db, service: app.get(Service), events, calls: [], tasks: [] };
 
 /** A third of the calls make a mistake, and the others have none. Each call also gets numbers for its own choices. */

@@ -16,13 +16,16 @@ describe.each(ENGINES)('fenced transactions on %s', (engine) => {
     if (engine === 'postgres') await bank.query(`ALTER ROLE ${new URL(bank.url).username} SET deadlock_timeout = 50`);
   });
 
-  describe.each([...listClients(engine), 'TypeORM', 'a custom client'])('with %s', (client) => {
-    it.each(SEEDS)(
-      'account for every call of seed %i',
-      (seed) => expectRulesToHold({ client, url: bank.url, adminUrl: bank.adminUrl, seed }),
-      TIMEOUT_MS,
-    );
-  });
+  describe.each([...listClients(engine), 'TypeORM', 'TypeORM with joinRepositories', 'a custom client'])(
+    'with %s',
+    (client) => {
+      it.each(SEEDS)(
+        'account for every call of seed %i',
+        (seed) => expectRulesToHold({ client, url: bank.url, adminUrl: bank.adminUrl, seed }),
+        TIMEOUT_MS,
+      );
+    },
+  );
 
   if (IS_FULL_RUN) {
     describe.each(VARIANTS[engine])('with %s', (client, folder) => {

@@ -85,6 +85,20 @@ const MISTAKES = {
       await attempt(call, () => db.savepoint(db.current(), inSavepoint));
     },
   },
+  'a savepoint beside other work': {
+    needs: 'joinRepositories',
+    weight: 12,
+    async make(call, db) {
+      const nest = (isUndone) =>
+        db.savepoint(db.current(), async (tx) => {
+          await call.write(call.pick([tx, db.current()]), { isUndone });
+          if (isUndone) throw new Error('out of stock');
+        });
+      const other = call.pick([() => nest(false), () => call.write()]);
+      const pause = call.pick([ignore, setImmediate, () => sleep(2), () => sleep(20)]);
+      await Promise.allSettled([nest(true), Promise.resolve(pause()).then(other)]);
+    },
+  },
   'a deadlock': {
     needs: 'prepareDeadlock',
     async make(call, db) {

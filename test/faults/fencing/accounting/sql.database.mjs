@@ -1,4 +1,5 @@
 // The steps of the accounting test and the differential test on PostgreSQL, MySQL and MariaDB.
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createPool } from 'mysql2/promise';
 import { currentTransaction } from 'nestjs-locked/fencing';
@@ -48,6 +49,26 @@ async function openTypeOrm(url, poolSize, entities) {
           // After `startTransaction()`, a rollback is no mistake: it rightly undoes the writes of that savepoint.
           method === 'rollbackTransaction' && queryRunner.transactionDepth > 1 ? undefined : queryRunner[method](),
     ),
+  };
+}
+
+/** Sends all queries to the data source, as an injected repository does. */
+async function openJoinedTypeOrm(url, poolSize) {
+  const opened = await openTypeOrm(url, poolSize);
+  const dataSource = opened.providers[0].useValue;
+  const methods = new AsyncLocalStorage();
+  return {
+    ...opened,
+    joinRepositories: true,
+    current: () => dataSource.manager,
+    // The manual lists these cases: event handlers, and tasks that outlive the method, use the pool.
+    isOutside: (manager) => manager === dataSource.manager && !methods.getStore()?.isRunning,
+    runListener: (listener) => methods.run(undefined, listener),
+    runMethod(work) {
+      const method = { isRunning: true };
+      return methods.run(method, work).finally(() => (method.isRunning = false));
+    },
+    controls: opened.controls.map((control) => () => control({ queryRunner: dataSource.createQueryRunner() })),
   };
 }
 
@@ -110,9 +131,8 @@ export async function openSql({ client: name, url, adminUrl, poolSize, entities 
   const ask = async (sql) => getRows(await admin.query(sql));
   const [{ version }] = await ask('SELECT version() AS version');
   const sql = url.startsWith('postgres:') ? POSTGRES : mysql(/mariadb/i.test(version));
-  const client = await (name === 'TypeORM'
-    ? openTypeOrm(url, poolSize, entities)
-    : openRegistered(name, url, poolSize));
+  const open = { TypeORM: openTypeOrm, 'TypeORM with joinRepositories': openJoinedTypeOrm }[name];
+  const client = await (open ? open(url, poolSize, entities) : openRegistered(name, url, poolSize));
   const { query } = client;
   const rawControls = client.allowsRawControl ? [] : sql.controls.map((text) => (tx) => query(tx, text));
   const lockRow = (id) => `UPDATE accounts SET balance = balance + 1 WHERE id = ${id}`;

@@ -1,0 +1,10 @@
+const LEADING_COMMENTS = /^(?:\s+|\/\*.*?\*\/|(?:--|#)[^\n]*)*/s;
+const WRITE = /^(?:INSERT|UPDATE|DELETE|REPLACE|MERGE|TRUNCATE)\b/i;
+/** A part of a WITH query starts after a parenthesis, unlike FOR UPDATE. */
+const WRITING_PART = /[()]\s*(?:INSERT|UPDATE|DELETE|MERGE)\s/i;
+
+/** Whether the SQL visibly changes rows. It does not look into functions or procedures. */
+export function isWrite(sql: string): boolean {
+  const code = sql.replace(LEADING_COMMENTS, '');
+  return WRITE.test(code) || (/^WITH\b/i.test(code) && WRITING_PART.test(code));
+}

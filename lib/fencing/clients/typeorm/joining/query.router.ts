@@ -1,0 +1,109 @@
+// Repositories, query builders and `DataSource.query()` all get their connection from `createQueryRunner()`. This file
+// wraps that method on each DataSource that has fenced transactions. For the caller that owns a transaction, it returns a
+// joined runner, or a runner of the pool that warns about writes. Other callers pay for one lookup of the async context.
+
+import type { DataSource, QueryRunner } from 'typeorm';
+import { getCaller, getInheritedScopes } from '../../../../core/lease/current-lease.js';
+import { warnOnce } from '../../../../core/util/warn.js';
+import { warnAtCallSite } from '../../../check/warn-at-call-site.js';
+import type { Method } from '../../../transaction/intercept.js';
+import { findTransactionScope } from '../current-transaction.js';
+import { isWrite } from './is-write.js';
+import type { JoinedTransaction } from './joined.transaction.js';
+
+const BYPASS =
+  'wrote through a repository or the DataSource, outside its fenced transaction. This is unsafe: the write is neither ' +
+  'fenced nor rolled back. Set `joinRepositories: true`, or write through currentTransaction(). If it is intended, wrap it in detached().';
+const AFTER_ROLLBACK =
+  'left a task running that wrote although the transaction was rolled back. This is unsafe: the write is stored, and is ' +
+  'not fenced. Await every query, use Promise.allSettled() instead of Promise.all(), or start independent work in detached().';
+
+/** By the scope of their transaction. */
+const routers = new WeakMap<object, QueryRouter>();
+const wrappers = new WeakSet<object>();
+
+/** Decides where the queries of one fenced transaction's callback run, including those of the tasks that it starts. */
+export class QueryRouter {
+  /** Set while the callback runs, with `joinRepositories`. */
+  #joined: JoinedTransaction | undefined;
+  #phase: 'callback' | 'ending' | 'rolled back' | 'silent' = 'callback';
+  #wroteWhileEnding = false;
+  /** Differs in an event handler that nobody waits for. */
+  readonly #inherited = getInheritedScopes();
+
+  /** @param method The name of the locked method, if there is one. */
+  constructor(
+    private readonly dataSource: DataSource,
+    private readonly method: string | undefined,
+  ) {}
+
+  /** Runs the callback. Call it in the scope of the transaction. */
+  async run<T>(joined: JoinedTransaction | undefined, work: () => Promise<T>): Promise<T> {
+    const scope = findTransactionScope(this.dataSource);
+    if (scope) routers.set(scope, this);
+    QueryRouter.#install(this.dataSource, joined !== undefined);
+    this.#joined = joined;
+    try {
+      return await (joined ? joined.run(work) : work());
+    } finally {
+      this.#joined = undefined;
+      this.#phase = joined ? 'ending' : 'silent';
+    }
+  }
+
+  end(outcome: 'committed' | 'rolled back'): void {
+    this.#phase = this.#phase === 'ending' && outcome === 'rolled back' ? outcome : 'silent';
+    if (this.#wroteWhileEnding) this.#reportWrite();
+  }
+
+  #reportWrite(): void {
+    if (this.#phase === 'ending') this.#wroteWhileEnding = true;
+    if (this.#phase === 'ending' || this.#phase === 'silent') return;
+    const problem = this.#phase === 'callback' ? BYPASS : AFTER_ROLLBACK;
+    if (this.method === undefined) warnAtCallSite(`A callback of fencedTransaction() ${problem}`);
+    else warnOnce('FENCING', `${this.method} ${problem}`);
+  }
+
+  /** Returns the router of the transaction that the calling code owns or has owned. */
+  static #find(dataSource: DataSource): QueryRouter | undefined {
+    const scope = findTransactionScope(dataSource);
+    if (!scope || scope.caller !== getCaller()) return undefined;
+    const router = routers.get(scope);
+    return router && router.#inherited === getInheritedScopes() ? router : undefined;
+  }
+
+  static #install(dataSource: DataSource, joins: boolean): void {
+    wrapOnce(dataSource, 'createQueryRunner', (_, create) => {
+      const router = QueryRouter.#find(dataSource);
+      if (!router) return create();
+      return router.#joined?.createRunner() ?? QueryRouter.#watch(dataSource, create() as QueryRunner);
+    });
+    if (!joins) return;
+    // `DataSource.transaction()` calls this method.
+    wrapOnce(dataSource.manager, 'transaction', (args, proceed) => {
+      const router = QueryRouter.#find(dataSource);
+      return (router && router.#joined?.runNested(args)) ?? proceed();
+    });
+  }
+
+  /** Looks for the router on each query, because on SQLite all callers share one runner. */
+  static #watch(dataSource: DataSource, runner: QueryRunner): QueryRunner {
+    wrapOnce(runner, 'query', ([sql], send) => {
+      const router = QueryRouter.#find(dataSource);
+      if (router && isWrite(String(sql))) router.#reportWrite();
+      return send();
+    });
+    return runner;
+  }
+}
+
+/** Wraps the method again only if it has been replaced since, for example by a test's spy. */
+function wrapOnce(target: object, name: string, handle: (args: unknown[], proceed: () => unknown) => unknown): void {
+  const method = Reflect.get(target, name) as Method;
+  if (wrappers.has(method)) return;
+  const wrapper = new Proxy(method, {
+    apply: (_, self, args: unknown[]) => handle(args, () => Reflect.apply(method, self, args)),
+  });
+  wrappers.add(wrapper);
+  Object.assign(target, { [name]: wrapper });
+}
