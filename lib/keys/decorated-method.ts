@@ -10,6 +10,8 @@ export interface DecoratedMethod {
    * the rest arguments.
    */
   readonly lockKeyPositions: ReadonlyMap<string, number>;
+  /** The declared types of the parameters, if the compiler has emitted them. */
+  readonly parameterTypes?: readonly unknown[] | undefined;
 }
 
 export function getDeclaringClass(decorated: DecoratedMethod): unknown {

@@ -3,6 +3,7 @@ import { assertNoBracedParameters, findRouteStyleParameters, resolveArgument } f
 import { type DecoratedMethod, getMethodName } from './decorated-method.js';
 import { createPartEncoder } from './part.encoder.js';
 import { readPart } from './part.reader.js';
+import { checkSpelling } from './spelling.check.js';
 import { parseTemplate } from './template.parser.js';
 
 /** A key template whose placeholders have been matched to the parameters of its method. */
@@ -46,7 +47,10 @@ export function compileKey(template: string, decorated: DecoratedMethod): Compil
     resolve: (values) =>
       literals.reduce((key, literal, index) => {
         const argument = args[index - 1];
-        return key + (argument === undefined ? '' : encode(readPart(values, argument, method))) + literal;
+        if (argument === undefined) return key + literal;
+        const part = readPart(values, argument, method);
+        checkSpelling(part, values, argument, decorated);
+        return key + encode(part) + literal;
       }, ''),
   };
 }

@@ -97,6 +97,7 @@ export function Locked<
       property,
       method: method as Method,
       lockKeyPositions: getLockKeyParameters(target, property),
+      parameterTypes: Reflect.getOwnMetadata('design:paramtypes', target, property) as unknown[] | undefined,
     };
     const { label, resolveKeys } = compileKeySource(key, decorated, name);
     const rule = withDecoratorContext(
