@@ -6,22 +6,27 @@ export const MARK_TABLE_SUFFIX = '_marks';
 const TABLES = {
   lock: {
     purpose: 'Every lock needs it.',
-    sources: 'the TypeORM migration CreateLocks1767225600000 or the SQL from lockTableDdl()',
+    sources: 'the TypeORM migration CreateLocks1767225600000, the entity lockEntity() or the SQL from lockTableDdl()',
   },
   marks: {
     purpose:
-      'It is needed by `once`, by inspection and revoking, by the store for @nestjs/locks, and by shared locks on MySQL and MariaDB.',
-    sources: 'the TypeORM migration CreateMarks1767225600002 or the SQL from markTableDdl()',
+      'It is needed by `once`, by claims, by inspection and revoking, by the store for @nestjs/locks, and by shared locks on MySQL and MariaDB.',
+    sources: 'the TypeORM migration CreateMarks1767225600002, the entity markEntity() or the SQL from markTableDdl()',
   },
 };
+
+/** PostgreSQL: relation "schema.table" does not exist */
+const POSTGRES_NAME = /["«»]\s?([\w.]+)\s?["«»]/;
+
+const SCHEMA_ADVICE =
+  " If it already exists in another schema, such as TypeORM's `schema`, set the backend's `schema` option instead, or add `?schema=` to its URL.";
 
 /**
  * Where the engines name the table in their error. Servers translate the text, so the first two only rely on the
  * quotes.
  */
 const NAME_PATTERNS = [
-  // PostgreSQL: relation "schema.table" does not exist
-  /["«»]\s?([\w.]+)\s?["«»]/,
+  POSTGRES_NAME,
   // MySQL: Table 'database.table' doesn't exist
   /\.(\w+)'/,
   // SQLite: no such table: table
@@ -51,5 +56,6 @@ export function describeMissingTable(driverMessage: unknown, { table, hasCreateO
   const defaultName = kind === 'marks' ? DEFAULT_TABLE + MARK_TABLE_SUFFIX : DEFAULT_TABLE;
   const isCustom = name !== undefined && name.split('.').at(-1) !== defaultName;
   const note = isCustom ? ' Set your `table` option in a subclass of the migration, or pass it to the function.' : '';
-  return `${subject} does not exist. ${purpose} ${fix}${note}`;
+  const lacksSchema = POSTGRES_NAME.test(String(driverMessage)) && name?.includes('.') === false;
+  return `${subject} does not exist. ${purpose} ${fix}${note}${lacksSchema ? SCHEMA_ADVICE : ''}`;
 }

@@ -12,6 +12,7 @@ export { dataSourceToken, typeorm } from './typeorm.factory.js';
 export type { TypeOrmOptions } from './typeorm.options.js';
 export { lockEntity, type LockRow } from './lock.entity.js';
 export { CreateLocks1767225600000 } from './lock.migration.js';
+export { markEntity, type MarkRow } from './mark.entity.js';
 export { CreateMarks1767225600002 } from './mark.migration.js';
 export { CreateLockTables1767225600003 } from './tables.migration.js';
 export {

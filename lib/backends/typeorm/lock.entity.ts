@@ -22,7 +22,7 @@ export interface LockRow {
 }
 
 /** The column types that differ between engines. Each `name` type compares keys byte by byte. */
-const COLUMN_TYPES: Readonly<Record<SqlEngine, { readonly name: Column; readonly owner: Column }>> = {
+export const COLUMN_TYPES: Readonly<Record<SqlEngine, { readonly name: Column; readonly owner: Column }>> = {
   postgres: { name: { type: 'text', collation: 'C' }, owner: { type: 'text' } },
   mysql: { name: { type: 'varbinary', length: 512 }, owner: createAsciiColumn(64) },
   mariadb: { name: { type: 'varbinary', length: 512 }, owner: createAsciiColumn(64) },

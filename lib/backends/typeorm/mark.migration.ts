@@ -8,7 +8,7 @@ import { getDataSource } from '../../fencing/clients/typeorm/data-source.js';
  * A migration that creates the marks table, `nestjs_locked_marks`. Add this class to the `migrations` of your
  * DataSource.
  *
- * The table is required for `once`, for the `@nestjs/locks` store, and for shared locks on MySQL and MariaDB.
+ * The table is required for claims, `once`, the `@nestjs/locks` store, and shared locks on MySQL and MariaDB.
  */
 export class CreateMarks1767225600002 implements MigrationInterface {
   /** The name that TypeORM records in its migrations table. */

@@ -3,7 +3,14 @@ import { Injectable, Logger, type Provider } from '@nestjs/common';
 import { DataSource, type DataSourceOptions } from 'typeorm';
 import { Locked } from 'nestjs-locked';
 import { LockedStore } from 'nestjs-locked/nestjs-locks';
-import { CreateLocks1767225600000, CreateLockTables1767225600003 } from 'nestjs-locked/typeorm';
+import {
+  CreateLocks1767225600000,
+  CreateLockTables1767225600003,
+  fenceEntity,
+  lockEntity,
+  markEntity,
+  typeorm,
+} from 'nestjs-locked/typeorm';
 import { sqliteDriver } from '../../support/clients/sqlite-engines.js';
 import { LockFile } from '../../support/fixtures/sqlite-lock-file.js';
 import { LocksModule } from '../../support/nestjs-locks/index.js';
@@ -122,6 +129,33 @@ describe.each(['postgres', 'mariadb', 'sqlite'] as const)('%s: a database with o
       await app.close();
     }
   });
+
+  it('gets the same tables from the entities as from that migration', async () => {
+    const entities = [lockEntity(engine), markEntity(engine), fenceEntity(engine)];
+    const source = await new DataSource({ ...database.options, entities }).initialize();
+    const backend = typeorm({ dataSource: source });
+    try {
+      if (engine !== 'sqlite') await expect(backend.marks!.read('seat')).rejects.toThrow(/claims.*markEntity\(\)/);
+      await source.synchronize();
+      expect(await backend.marks!.replace('seat', undefined, 'taken')).toBe(true);
+      expect(await source.manager.find(markEntity(engine))).toMatchObject([{ mark: 'taken' }]);
+      await source.query('DROP TABLE nestjs_locked_marks');
+      await withMigrations([CreateLockTables1767225600003], (other) => other.runMigrations());
+      expect((await source.driver.createSchemaBuilder().log()).upQueries).toEqual([]);
+    } finally {
+      await backend.close?.();
+      await source.destroy();
+    }
+  });
+
+  if (engine === 'postgres') {
+    it("causes the advice to set the backend's schema if the table is in another one", async () => {
+      await dataSource.query('CREATE SCHEMA shop; ALTER TABLE nestjs_locked SET SCHEMA shop');
+      const ping = (url: string, backend = typeorm({ url })) => backend.ping().finally(() => backend.close?.());
+      await expect(ping(database.lockUrl)).rejects.toThrow(/backend's `schema` option.*\?schema=/);
+      await ping(`${database.lockUrl}?schema=shop`);
+    });
+  }
 
   it('keeps its rows when that migration is reverted and run again', async () => {
     await withMigrations([CreateLocks1767225600000, CreateLockTables1767225600003], async (source) => {
