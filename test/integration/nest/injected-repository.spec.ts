@@ -4,6 +4,7 @@ import { InjectRepository, TypeOrmModule } from '@nestjs/typeorm';
 import type { DataSource, Repository } from 'typeorm';
 import { Locked, memory } from 'nestjs-locked';
 import { bindLocks } from 'nestjs-locked/testing';
+import { allowWarnings } from '../../support/allow-warnings.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
 import { createStock, FencingFixture, readSold, Stock } from '../fencing/fencing.fixture.js';
 import { boot } from './support.js';
@@ -18,6 +19,8 @@ class Shop {
     await finish?.();
   }
 }
+
+allowWarnings(/Option `joinRepositories` must be/);
 
 const warnings = captureWarnings();
 const decline = () => Promise.reject(new Error('declined'));

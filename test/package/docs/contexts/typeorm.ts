@@ -1,12 +1,4 @@
-import { Column, Entity, PrimaryColumn } from 'typeorm';
-
 export * from './fencing.js';
 
-@Entity()
-export class Account {
-  @PrimaryColumn('integer')
-  id!: number;
-
-  @Column('integer')
-  balance!: number;
-}
+export const bank = { transfer: (_from: number, _to: number, _amount: number) => Promise.resolve() };
+export const audits = { insert: (_row: object) => Promise.resolve() };
