@@ -34,8 +34,8 @@ describe.each(FIXTURE_ENGINES)('a fenced transaction on %s', (engine) => {
 
   afterAll(() => fixture.stop());
 
-  // MariaDB reads the rows back. The statement that restores its session is not logged.
-  const added = engine === 'mariadb' ? 2 : 1;
+  // On a server, BEGIN shares a message with the check. MariaDB's session is restored in the background.
+  const added = engine === 'sqlite' ? 1 : 0;
 
   it(`adds ${added} to the statements of a plain transaction`, async () => {
     const { id, key } = await createStock(dataSource);
@@ -44,8 +44,8 @@ describe.each(FIXTURE_ENGINES)('a fenced transaction on %s', (engine) => {
     const plain = await recorder.record(() => plainTransaction(dataSource, sell(id)));
     const fenced = await recorder.record(() => fencedTransaction(dataSource, lease, sell(id)));
     expect(plain).toHaveLength(3);
-    const check = Array.from({ length: added }, (): unknown => expect.stringContaining('nestjs_locked_fences'));
-    expect(fenced).toEqual([plain[0], ...check, ...plain.slice(1)]);
+    const check: unknown = expect.stringContaining('nestjs_locked_fences');
+    expect(fenced).toEqual([...plain.slice(0, added), check, ...plain.slice(1)]);
     const native = await recorder.record(() => dataSource.transaction(sell(id)));
     // On PostgreSQL, the extra SELECT makes the commit fail if an earlier error has aborted the transaction.
     expect(plain.map((sql) => sql.replace('SELECT 1; COMMIT', 'COMMIT'))).toEqual(native);
@@ -61,7 +61,7 @@ describe.each(FIXTURE_ENGINES)('a fenced transaction on %s', (engine) => {
       const { id, key } = await createStock(dataSource);
       const set = await createLocker().acquire(Array.from({ length: count }, (_, i) => `${key}:${i}`));
       const statements = await recorder.record(() => fencedTransaction(dataSource, set, sell(id)));
-      expect(statements).toHaveLength(3 + batches * added);
+      expect(statements).toHaveLength(2 + batches);
       expect(await readFences(dataSource, `${key}:`)).toHaveLength(count);
     });
   }

@@ -1,9 +1,12 @@
 import { once, type EventEmitter } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
-import type { DataSource, EntityManager } from 'typeorm';
+import { jest } from '@jest/globals';
+import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { fencedTransaction, plainTransaction } from '../../../lib/backends/typeorm/index.js';
+import { detached } from '../../../lib/core/index.js';
+import { createEngineAdapter } from '../../../lib/fencing/clients/typeorm/engine.adapter.js';
 import { Gate } from '../nest/gate.js';
-import { createLocker, createStock, FencingFixture, readSold, sell } from './fencing.fixture.js';
+import { createLocker, createStock, FencingFixture, readFences, readSold, sell } from './fencing.fixture.js';
 
 type Work = (manager: EntityManager) => Promise<unknown>;
 
@@ -66,7 +69,58 @@ describe.each(['postgres', 'mariadb'] as const)("the connection of TypeORM's tra
     expect(await readSold(observer, id)).toBe(1);
   });
 
+  it.each([
+    ['READ COMMITTED', 1],
+    ['REPEATABLE READ', 0],
+  ] as const)('has the isolation level %s', async (isolation, seen) => {
+    const lease = await createLocker().acquire(`stock:${id}`);
+    const rows = await fencedTransaction(observer, lease, { isolation }, async (manager) => {
+      const read = () => manager.query<unknown>(`SELECT sold FROM stock WHERE id = ${id}`);
+      await read();
+      await detached(() => sell(id)(observer.manager));
+      return await read();
+    });
+    expect(rows).toEqual([{ sold: seen }]);
+  });
+
+  it.each(['a subscriber', 'a patched runner', 'a subclass of the runner'])(
+    'has begun before %s uses it',
+    async (user) => {
+      const dataSource = await fixture.open();
+      const sql = `UPDATE stock SET sold = 1 WHERE id = ${id}`;
+      const write = async (runner: QueryRunner): Promise<void> => {
+        const connection = (await runner.connect()) as { query(sql: string, done: unknown): void };
+        await (user.includes('subclass') ? runner.query(sql) : new Promise((done) => connection.query(sql, done)));
+      };
+      const runner = dataSource.createQueryRunner();
+      const start = runner.startTransaction.bind(runner);
+      const patch = { startTransaction: () => start().then(() => write(runner)) };
+      if (user === 'a subscriber') dataSource.subscribers.push({ afterTransactionStart: () => write(runner) });
+      else if (user === 'a patched runner') Object.assign(runner, patch);
+      else Reflect.setPrototypeOf(runner, Object.setPrototypeOf(patch, Reflect.getPrototypeOf(runner)) as object);
+      await createEngineAdapter(dataSource);
+      jest.spyOn(dataSource, 'createQueryRunner').mockReturnValueOnce(runner);
+      const declining = run(dataSource, async (manager) => {
+        expect(await manager.query(`SELECT sold FROM stock WHERE id = ${id}`)).toEqual([{ sold: 1 }]);
+        throw new Error('declined');
+      });
+      await expect(declining).rejects.toThrow('declined');
+      expect(await readSold(observer, id)).toBe(0);
+    },
+  );
+
   if (engine === 'postgres') {
+    it('runs the fencing check if a tool replaces the message that begins the transaction', async () => {
+      const dataSource = await fixture.open({ poolSize: 1 });
+      const client = (await dataSource.transaction(({ queryRunner }) => queryRunner!.connect())) as {
+        query(sql: string, values: unknown): unknown;
+      };
+      const send = client.query.bind(client);
+      client.query = (sql, values) => send(sql.startsWith('START') ? 'BEGIN' : sql, values);
+      await run(dataSource, sell(id));
+      expect(await readFences(observer, `stock:${id}`)).toHaveLength(1);
+    });
+
     const native = (dataSource: DataSource, work: Work) => dataSource.transaction(work);
 
     it.each([
@@ -117,6 +171,18 @@ describe.each(['postgres', 'mariadb'] as const)("the connection of TypeORM's tra
     );
     await expect(idling).rejects.toThrow(/closed state|lost/);
   }, 20_000);
+
+  it('returns to the pool after the call, and refuses a stream until then', async () => {
+    const dataSource = await fixture.open({ poolSize: 1 });
+    const released = jest.fn();
+    const runner = (await run(dataSource, ({ queryRunner }) => {
+      (Reflect.get(dataSource.driver, 'pool') as EventEmitter).on('release', released);
+      return Promise.resolve(queryRunner);
+    })) as QueryRunner;
+    expect(released).not.toHaveBeenCalled();
+    expect(() => runner.stream('SELECT 1')).toThrow(/already released/);
+    await dataSource.destroy();
+  });
 
   it('is closed before its next use if its session cannot be restored', async () => {
     const dataSource = await fixture.open({ poolSize: 1 });

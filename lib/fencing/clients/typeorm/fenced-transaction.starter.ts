@@ -32,15 +32,15 @@ export async function beginFencedTransaction(
   for (let attempt = 1; ; attempt++) {
     const fences = listFences(lease, options.tick);
     const timeoutMs = getTimeoutMs(lease);
-    const { raise, restore } = createFencingCheck(adapter, options, timeoutMs);
-    const afterBegin = async (runner: QueryRunner): Promise<void> => {
+    const { raise, sendsOpening, restore } = createFencingCheck(adapter, options, timeoutMs);
+    const afterBegin = async (runner: QueryRunner, opening: readonly string[]): Promise<void> => {
       await adapter.acquireWriteLock(mayWait);
-      await raise(runner, fences);
+      await raise(runner, fences, opening);
     };
     try {
       // SQLite does not use the pool. Its dedicated connection is already open.
       const pooled = engine === 'sqlite' ? {} : { connect, isolation: options.isolation };
-      return { ...(await beginTransaction(source, { afterBegin, restore, ...pooled })), timeoutMs };
+      return { ...(await beginTransaction(source, { afterBegin, sendsOpening, restore, ...pooled })), timeoutMs };
     } catch (error) {
       // On SQLite, the attempt has already waited for the write lock, and no conflict is possible once that lock is held.
       if (engine === 'sqlite' || diagnoseFenceError(engine, error).kind !== 'conflict' || !mayWait()) throw error;

@@ -2,6 +2,7 @@ import type { QueryRunner } from 'typeorm';
 import { quoteFenceTable } from '../../check/fence.options.js';
 import { createFenceStatements } from '../../check/fence.statements.js';
 import {
+  buildCompound,
   buildMysqlRead,
   buildMysqlUpsert,
   buildPostgresUpsert,
@@ -11,6 +12,7 @@ import {
 import type { FencingToken } from '../../check/fencing-token.js';
 import { raiseFences } from '../../check/raise-fences.js';
 import type { Statement } from '../../check/statement.js';
+import { queryAfterOpening } from './deferred-begin.js';
 import type { EngineAdapter } from './engine.adapter.js';
 import type { FencedTransactionOptions } from './transaction.js';
 
@@ -26,7 +28,13 @@ const MARIADB_IDLE_TIMEOUTS = [
  * process. Without them, its fence rows would stay locked and block every later holder.
  */
 interface FencingCheck {
-  readonly raise: (runner: QueryRunner, fences: readonly FencingToken[]) => Promise<unknown>;
+  readonly raise: (
+    runner: QueryRunner,
+    fences: readonly FencingToken[],
+    opening: readonly string[],
+  ) => Promise<unknown>;
+  /** Whether `raise` sends `opening`, the statements that begin the transaction. Otherwise that list must be empty. */
+  readonly sendsOpening?: boolean;
   /** Restores session settings that would outlive the transaction. Runs before the connection returns to the pool. */
   readonly restore?: ((runner: QueryRunner) => Promise<void>) | undefined;
 }
@@ -40,8 +48,12 @@ export function createFencingCheck(
   const table = quoteFenceTable({ engine, schema, table: options.table });
   if (engine === 'postgres') {
     return {
-      raise: (runner, fences) =>
-        checkFences(fences, (batch) => queryRows(runner, buildPostgresUpsert(table, batch, timeoutMs))),
+      sendsOpening: true,
+      raise: (runner, fences, opening) =>
+        checkFences(fences, async (batch) => {
+          const upsert = buildPostgresUpsert(table, batch, timeoutMs);
+          return (await queryAfterOpening(runner, batch[0] === fences[0] ? opening : [], upsert)) as Row[];
+        }),
     };
   }
   // These timeouts are in whole seconds. The minimum here is 1, because 0 has a special meaning.
@@ -62,15 +74,17 @@ function createSqliteCheck(table: string | undefined): FencingCheck {
   };
 }
 
-/** The first upsert also sets the idle timeout, which saves a round trip. */
+/** Each batch is one compound statement. The first also sets the idle timeout, and begins the transaction. */
 function createMariadbCheck(table: string, seconds: number): FencingCheck {
   const session = changeSession(MARIADB_IDLE_TIMEOUTS, seconds);
   return {
-    raise: (runner, fences) =>
+    sendsOpening: true,
+    raise: (runner, fences, opening) =>
       checkFences(fences, async (batch) => {
         const upsert = `SET STATEMENT innodb_lock_wait_timeout = ${seconds} FOR ${buildMysqlUpsert(table, batch)}`;
-        await runner.query(batch[0] === fences[0] ? `BEGIN NOT ATOMIC ${session.apply}; ${upsert}; END` : upsert);
-        return await queryRows(runner, buildMysqlRead(table, batch));
+        const first = batch[0] === fences[0] ? [session.apply, ...opening] : [];
+        const [rows] = (await runner.query(buildCompound([...first, upsert, buildMysqlRead(table, batch)]))) as [Row[]];
+        return rows;
       }),
     restore: session.restore,
   };
@@ -83,15 +97,11 @@ function createMysqlCheck(table: string, idleSeconds: number | undefined): Fenci
       if (session) await runner.query(session.apply);
       await checkFences(fences, async (batch) => {
         await runner.query(buildMysqlUpsert(table, batch));
-        return await queryRows(runner, buildMysqlRead(table, batch));
+        return (await runner.query(buildMysqlRead(table, batch))) as Row[];
       });
     },
     restore: session?.restore,
   };
-}
-
-async function queryRows(runner: QueryRunner, sql: string): Promise<Row[]> {
-  return (await runner.query(sql)) as Row[];
 }
 
 /** Returns the statement that saves and changes these settings, and the function that restores them. */

@@ -4,6 +4,7 @@ import { detached } from '../../../core/lease/current-lease.js';
 import type { SqlEngine } from '../../../sql-common/engine.js';
 import { warnAfterCommit } from '../../transaction/transaction.errors.js';
 import { guardAgainstDeadlock } from './deadlock.guard.js';
+import { deferBegin, isBeginObserved } from './deferred-begin.js';
 import { closeOnDestroy } from './postgres.shutdown.js';
 import { QueryMonitor, type SendCommit } from './query.monitor.js';
 
@@ -45,8 +46,10 @@ interface BeginOptions {
   readonly isolation?: Isolation | undefined;
   /** Obtains the connection before BEGIN. If it fails, it must not leave a connection checked out. */
   readonly connect?: ((runner: QueryRunner) => Promise<void>) | undefined;
-  /** Runs as the first step inside the transaction. */
-  readonly afterBegin: (runner: QueryRunner) => Promise<void>;
+  /** Whether `afterBegin` can send the statements that begin the transaction together with its own. */
+  readonly sendsOpening?: boolean | undefined;
+  /** Runs as the first step inside the transaction. It must send `opening` first. */
+  readonly afterBegin: (runner: QueryRunner, opening: readonly string[]) => Promise<void>;
   /** Runs in the background after the transaction has ended, before the connection is released. */
   readonly restore?: ((runner: QueryRunner) => Promise<void>) | undefined;
 }
@@ -54,7 +57,7 @@ interface BeginOptions {
 /** Begins a transaction. On failure, rolls back, releases the connection and rethrows the original error. */
 export async function beginTransaction(
   source: DataSource,
-  { isolation, connect, afterBegin, restore }: BeginOptions,
+  { isolation, connect, sendsOpening = false, afterBegin, restore }: BeginOptions,
 ): Promise<OpenTransaction> {
   // The caller may be a task of an earlier transaction, whose writes on the pool cause a warning.
   const runner = detached(() => source.createQueryRunner());
@@ -71,9 +74,12 @@ export async function beginTransaction(
     else void Promise.allSettled([restoreAndRelease(runner, restore(runner))]);
   };
   try {
-    await runner.startTransaction(isolation);
+    const start = (): Promise<void> => runner.startTransaction(isolation);
+    let opening: string[] = [];
+    if (sendsOpening && !isBeginObserved(source, runner)) opening = await deferBegin(runner, start);
+    else await start();
     hasBegun = true;
-    await afterBegin(runner);
+    await afterBegin(runner, opening);
     return { runner, close };
   } catch (error) {
     await rollBack(runner);
