@@ -36,7 +36,10 @@ class Item extends BaseEntity {
   sold!: number;
 }
 
-const entities = [Stock, new EntitySchema<Stock>({ ...Stock.options, name: 'Item', target: Item })];
+const entities = [
+  Stock,
+  new EntitySchema<Stock>({ name: 'Item', target: Item, tableName: 'stock', columns: Stock.options.columns }),
+];
 const JOIN = { joinRepositories: true };
 const warnings = captureWarnings();
 const decline = () => Promise.reject(new Error('declined'));

@@ -151,7 +151,14 @@ describe.each(['postgres', 'mariadb', 'sqlite'] as const)('%s: a database with o
   if (engine === 'postgres') {
     it("causes the advice to set the backend's schema if the table is in another one", async () => {
       await dataSource.query('CREATE SCHEMA shop; ALTER TABLE nestjs_locked SET SCHEMA shop');
-      const ping = (url: string, backend = typeorm({ url })) => backend.ping().finally(() => backend.close?.());
+      const ping = async (url: string) => {
+        const backend = typeorm({ url });
+        try {
+          await backend.ping();
+        } finally {
+          await backend.close?.();
+        }
+      };
       await expect(ping(database.lockUrl)).rejects.toThrow(/backend's `schema` option.*\?schema=/);
       await ping(`${database.lockUrl}?schema=shop`);
     });
