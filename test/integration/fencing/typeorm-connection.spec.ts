@@ -184,6 +184,12 @@ describe.each(['postgres', 'mariadb'] as const)("the connection of TypeORM's tra
     await dataSource.destroy();
   });
 
+  it('returns before the call ends if the pool lets nobody wait', async () => {
+    const dataSource = await fixture.open({ poolSize: 1, extra: { waitForConnections: false } });
+    await run(dataSource, sell(id));
+    expect(await readSold(dataSource, id)).toBe(1);
+  });
+
   it('is closed before its next use if its session cannot be restored', async () => {
     const dataSource = await fixture.open({ poolSize: 1 });
     const read = () => dataSource.query<unknown>('SELECT @@idle_transaction_timeout');

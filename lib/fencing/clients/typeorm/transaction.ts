@@ -69,9 +69,13 @@ export async function beginTransaction(
   const close = async (): Promise<void> => {
     stopWatching?.();
     // There is nothing to restore if the transaction never began or the connection is already gone.
-    if (!restore || !hasBegun || runner.isReleased) await runner.release();
-    // The outcome is known, so the caller neither waits for this nor fails with it.
-    else void Promise.allSettled([restoreAndRelease(runner, restore(runner))]);
+    if (!restore || !hasBegun || runner.isReleased) {
+      await runner.release();
+      return;
+    }
+    // The outcome is known, so the caller does not fail with this, and normally does not wait for it.
+    const releasing = Promise.allSettled([restoreAndRelease(runner, restore(runner))]);
+    if (limitsWaiting(source)) await releasing;
   };
   try {
     const start = (): Promise<void> => runner.startTransaction(isolation);
@@ -86,6 +90,12 @@ export async function beginTransaction(
     await close();
     throw error;
   }
+}
+
+/** Whether the pool of mysql2 could refuse the caller's next query while the connection is being restored. */
+function limitsWaiting({ options }: DataSource): boolean {
+  const { waitForConnections = true, queueLimit = 0 } = Object(options.extra) as Record<string, unknown>;
+  return waitForConnections !== true || queueLimit !== 0;
 }
 
 /** Returns the connection to the pool once its session is restored. Closes it if that fails. */
