@@ -59,6 +59,14 @@ const CHAINS = {
     repeat(step, (work) => locks.using('outbox', (lease) => fencedTransaction(client, lease, async () => work()))),
   'timer with a transaction of TypeORM': (step) =>
     repeat(step, (work) => locks.using('outbox', (lease) => typeormTransaction(dataSource, lease, async () => work()))),
+  'timer in a savepoint of a joined transaction': (step) =>
+    repeat(step, (work) =>
+      locks.using('outbox', (lease) =>
+        typeormTransaction(dataSource, lease, { joinRepositories: true }, () =>
+          dataSource.transaction(async () => work()),
+        ),
+      ),
+    ),
   'timer with several keys and a listener on their signal': (step) =>
     repeat(step, (work) => locks.using(['a', 'b'], () => [listenToSignal(), work()])),
   'call that overlaps the next one': (step) => {
