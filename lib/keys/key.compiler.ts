@@ -26,9 +26,14 @@ export interface CompiledKey {
  * Compiles a key template such as `order:<id>`, `order:<dto.orderId>` or `order:<0.orderId>`. Runs once, when the class
  * is defined. Values are escaped, so different values never produce the same key.
  *
+ * @param onUnsafeValue Called when a key is built from an ID that has several spellings.
  * @throws LockKeyError if the template is malformed or a placeholder matches no parameter
  */
-export function compileKey(template: string, decorated: DecoratedMethod): CompiledKey {
+export function compileKey(
+  template: string,
+  decorated: DecoratedMethod,
+  onUnsafeValue?: (warning: string) => void,
+): CompiledKey {
   const method = getMethodName(decorated);
   const subject = `Key template ${JSON.stringify(template)} of ${method}`;
   const createError = (problem: string): LockKeyError => new LockKeyError(`${subject} ${problem}`);
@@ -49,7 +54,8 @@ export function compileKey(template: string, decorated: DecoratedMethod): Compil
         const argument = args[index - 1];
         if (argument === undefined) return key + literal;
         const part = readPart(values, argument, method);
-        checkSpelling(part, values, argument, decorated);
+        const warning = checkSpelling(part, values, argument, decorated);
+        if (warning !== undefined) onUnsafeValue?.(warning);
         return key + encode(part) + literal;
       }, ''),
   };

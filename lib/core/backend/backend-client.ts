@@ -8,7 +8,7 @@ import {
   type StoredHold,
   type Wish,
 } from '../contract/backend.js';
-import { detached, getCaller } from '../lease/current-lease.js';
+import { runWithoutCaller } from '../util/current-caller.js';
 import { OPERATION_TIMEOUT_MS } from '../contract/deadline.js';
 import type { TimerQueue } from '../util/timer-queue.js';
 import { BackgroundWork } from './background-work.js';
@@ -227,7 +227,7 @@ export class BackendClient {
     try {
       // A custom backend may return a plain value instead of a promise.
       // If it uses the application's DataSource, its queries must not join the caller's transaction.
-      return Promise.resolve(getCaller() ? detached(call) : call());
+      return Promise.resolve(runWithoutCaller(call));
     } catch (error) {
       return Promise.reject(error instanceof Error ? error : new Error(String(error)));
     }

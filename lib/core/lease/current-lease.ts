@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { createMissingLeaseError } from '../contract/usage-errors.js';
 import type { ObservedCall } from '../diagnostics/observed-call.js';
+import { getCaller, runWithoutCaller } from '../util/current-caller.js';
 import type { HeldScope } from './caller.js';
 import type { Lease } from './lease.js';
 import type { InternalLease } from './internal-lease.js';
@@ -21,8 +22,6 @@ export interface LeaseScope extends HeldScope {
 const scopes = new AsyncLocalStorage<LeaseScope | undefined>();
 /** In a separate caller: the leases of the code that started it, innermost first. See {@link runAsSeparateCaller}. */
 const inheritedScopes = new AsyncLocalStorage<readonly LeaseScope[] | undefined>();
-/** Set only by {@link runAsCaller}, so that other applications do not pay for it. */
-const callers = new AsyncLocalStorage<object | undefined>();
 
 /** Runs `work` in an async context that holds the leases of one call, in addition to those of the current context. */
 export function runWithLeases<T>(
@@ -88,18 +87,8 @@ export function runAsSeparateCaller<T>(work: () => T): T {
  * locks, and are not reentrant calls on them.
  */
 export function detached<T>(work: () => T): T {
-  if (getCaller()) return callers.run(undefined, detached<T>, work);
+  if (getCaller()) return runWithoutCaller(() => detached(work));
   return isSeparateCaller() ? inheritedScopes.run(undefined, detached<T>, work) : scopes.run(undefined, work);
-}
-
-/** Gives `work` an identity, or keeps the current one. All work that it starts shares it, except in {@link detached}. */
-export function runAsCaller<T>(work: (caller: object) => T): T {
-  const caller = getCaller() ?? {};
-  return callers.run(caller, work, caller);
-}
-
-export function getCaller(): object | undefined {
-  return callers.getStore();
 }
 
 /** Whether the current async context has inherited leases. */

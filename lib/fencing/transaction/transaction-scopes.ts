@@ -1,14 +1,13 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { toRolledBackError } from '../../core/call/call-outcome.js';
 import {
-  getCaller,
   getLeaseScope,
   isInsideReentrantCall,
   type LeaseScope,
   listLeases,
   listScopes,
-  runAsCaller,
 } from '../../core/lease/current-lease.js';
+import { getCaller, runAsCaller } from '../../core/util/current-caller.js';
 import type { Lease } from '../../core/lease/lease.js';
 import type { LeaseSet } from '../../core/lease/lease-set.js';
 import { isObject } from '../../core/util/is-object.js';

@@ -3,7 +3,7 @@ import { HandlerContextInterceptor } from '../invocation/handler-context.js';
 import { LockKeyError, LockUsageError } from '../../core/contract/errors.js';
 import { returnsObservable, returnsPromise } from '../results/declared-result.js';
 import type { JobOptions, OnUnavailable, UnavailableOption } from '../../core/contract/options.js';
-import { warn } from '../../core/util/warn.js';
+import { warn, warnOnce } from '../../core/util/warn.js';
 import { validateKeyFunctionResult, compileKey, type CompiledKey, type DecoratedMethod } from '../../keys/index.js';
 import { getLockKeyParameters } from './lock-key.decorator.js';
 import { injectLockService } from '../invocation/lock.binding.js';
@@ -160,16 +160,16 @@ function compileKeySource(
     };
   }
   if (typeof key === 'string') {
-    const compiled = compileTemplate(key, decorated);
+    const compiled = compileTemplate(key, decorated, name);
     return { label: key, resolveKeys: (_self, args) => compiled.resolve(args) };
   }
   if (key.length === 0) throw new LockKeyError(`The @Locked key array of ${name} is empty. Pass at least one key.`);
-  const compiled = key.map((template) => compileTemplate(template, decorated));
+  const compiled = key.map((template) => compileTemplate(template, decorated, name));
   return { label: key.join(' + '), resolveKeys: (_self, args) => compiled.map((template) => template.resolve(args)) };
 }
 
-function compileTemplate(template: string, decorated: DecoratedMethod): CompiledKey {
-  const compiled = compileKey(template, decorated);
+function compileTemplate(template: string, decorated: DecoratedMethod, name: string): CompiledKey {
+  const compiled = compileKey(template, decorated, (message) => warnOnce('KEY', message, `spelling in ${name}`));
   for (const message of compiled.warnings) warn('KEY', message);
   return compiled;
 }

@@ -8,7 +8,8 @@
  * a method that has failed, so that their late writes do not commit on the application's client.
  */
 
-import { getCaller, getLeaseScope, type LeaseScope, runAsCaller } from '../../../core/lease/current-lease.js';
+import { getLeaseScope, type LeaseScope } from '../../../core/lease/current-lease.js';
+import { getCaller, runAsCaller } from '../../../core/util/current-caller.js';
 import { warnAtCallSite } from '../../check/warn-at-call-site.js';
 import { clientScopes } from '../../transaction/current-transaction.js';
 import { checkInternals } from '../../transaction/internals.js';

@@ -1,6 +1,6 @@
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../../core/contract/errors.js';
-import { detached } from '../../../core/lease/current-lease.js';
+import { runWithoutCaller } from '../../../core/util/current-caller.js';
 import type { SqlEngine } from '../../../sql-common/engine.js';
 import { warnAfterCommit } from '../../transaction/transaction.errors.js';
 import { guardAgainstDeadlock } from './deadlock.guard.js';
@@ -60,7 +60,7 @@ export async function beginTransaction(
   { isolation, connect, sendsOpening = false, afterBegin, restore }: BeginOptions,
 ): Promise<OpenTransaction> {
   // The caller may be a task of an earlier transaction, whose writes on the pool cause a warning.
-  const runner = detached(() => source.createQueryRunner());
+  const runner = runWithoutCaller(() => source.createQueryRunner());
   const connecting = connect?.(runner);
   const stopWatching =
     source.options.type === 'postgres' ? await closeOnDestroy(source.driver, runner, connecting) : undefined;

@@ -3,7 +3,8 @@
 // joined runner, or a runner of the pool that warns about writes. Other callers pay for one lookup of the async context.
 
 import type { DataSource, QueryRunner } from 'typeorm';
-import { getCaller, getInheritedScopes } from '../../../../core/lease/current-lease.js';
+import { getInheritedScopes } from '../../../../core/lease/current-lease.js';
+import { getCaller } from '../../../../core/util/current-caller.js';
 import { warnOnce } from '../../../../core/util/warn.js';
 import { warnAtCallSite } from '../../../check/warn-at-call-site.js';
 import type { Method } from '../../../transaction/intercept.js';
