@@ -3,7 +3,8 @@ import { buildCompound } from '../check/fence.upsert.js';
 import { getFirstRow } from '../check/result-rows.js';
 import type { AdaptedClient } from './client-adapter.js';
 import { createMysqlDialect, createPostgresDialect, createUnsupportedError, type Dialect } from './dialects.js';
-import { runInTransaction, type TransactionClient } from './transaction-client.js';
+import { isBehindMysqlProxy } from './proxy.detector.js';
+import { runInTransaction } from './transaction-client.js';
 
 /** The function does not exist, is not supported, or the role may not call it. */
 const UNAVAILABLE_CODES = new Set<unknown>(['42883', '0A000', '42501']);
@@ -38,7 +39,7 @@ async function queryDialect<Tx>({ client, adapter }: AdaptedClient<Tx>): Promise
       await adapter.inspect?.(tx as object, engine);
       if (engine === 'mysql') {
         const mayHaveCompounds = adapter.acceptsCompounds === true && /mariadb/i.test(version);
-        return createMysqlDialect(version, mayHaveCompounds && (await canReadCompound(client, tx)));
+        return createMysqlDialect(version, mayHaveCompounds && (await canUseCompounds({ client, adapter }, tx)));
       }
       // Fails outside a transaction.
       await client.query(tx, 'SAVEPOINT nestjs_locked');
@@ -58,8 +59,9 @@ async function queryDialect<Tx>({ client, adapter }: AdaptedClient<Tx>): Promise
   }
 }
 
-/** A proxy may refuse a compound statement, and a driver or a plugin may return its rows in another form. */
-async function canReadCompound<Tx>(client: TransactionClient<Tx>, tx: Tx): Promise<boolean> {
-  const [probe] = await Promise.allSettled([client.query(tx, buildCompound(["SELECT 'yes' AS answer"]))]);
-  return probe.status === 'fulfilled' && getFirstRow(probe.value)['answer'] === 'yes';
+/** A proxy may refuse or misread a compound statement, and a driver or a plugin may return its rows in another form. */
+async function canUseCompounds<Tx>({ client, adapter }: AdaptedClient<Tx>, tx: Tx): Promise<boolean> {
+  const [probe] = await Promise.allSettled([client.query(tx, buildCompound(['SELECT CONNECTION_ID() AS id']))]);
+  const id = probe.status === 'fulfilled' ? getFirstRow(probe.value)['id'] : undefined;
+  return id !== undefined && !isBehindMysqlProxy(await adapter.findConnection?.(tx as object), id);
 }

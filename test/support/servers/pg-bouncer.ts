@@ -19,7 +19,7 @@ export interface PgBouncerOptions {
  * Starts PgBouncer in front of a PostgreSQL server. By default, each transaction uses either of two server connections.
  */
 export async function startPgBouncer(
-  { host, port, url }: SqlServer,
+  { host, port, url }: Pick<SqlServer, 'host' | 'port' | 'url'>,
   { config = {} }: PgBouncerOptions = {},
 ): Promise<PgBouncer> {
   const definition = createDefinition(`host=${host} port=${port}`, { ...DEFAULTS, ...config });

@@ -1,5 +1,6 @@
 import type { EventEmitter } from 'node:events';
 import type { Send } from '../../transaction/dialects.js';
+import { isBehindPgpool } from '../../transaction/proxy.detector.js';
 import {
   asClient,
   hasMethods,
@@ -8,6 +9,8 @@ import {
   type WithMethods,
 } from '../../transaction/transaction-client.js';
 import { createPoolClient, type PooledConnection } from './pool.client.js';
+
+const poolsWithoutPgpool = new WeakSet<object>();
 
 /** Connects fenced transactions to a `Pool` of `pg`. */
 export function pgTransactions<Client extends WithMethods<'connect'> & { readonly totalCount: number }>(
@@ -19,7 +22,11 @@ export function pgTransactions<Client extends WithMethods<'connect'> & { readonl
     connect: () => client.connect(),
     destroy: (connection) => connection.release(true),
     beginSql: 'BEGIN',
-    begin,
+    begin: (connection, statements, send) =>
+      poolsWithoutPgpool.has(pool) ? begin(connection, statements, send) : send(['BEGIN', ...statements]),
+    async inspect(connection) {
+      if (!(await isBehindPgpool(connection))) poolsWithoutPgpool.add(pool);
+    },
   });
 }
 

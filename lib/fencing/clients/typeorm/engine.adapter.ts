@@ -1,6 +1,7 @@
 import type { DataSource, QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../../core/contract/errors.js';
 import type { SqlEngine } from '../../../sql-common/engine.js';
+import { isBehindMysqlProxy, isBehindPgpool } from '../../transaction/proxy.detector.js';
 import { getSqliteTransactionQueue } from './sqlite.transaction-queue.js';
 
 type Send = (sql: string) => Promise<unknown>;
@@ -8,6 +9,10 @@ type Send = (sql: string) => Promise<unknown>;
 /** The engine-specific steps of running a transaction on a DataSource. */
 export interface EngineAdapter {
   readonly engine: SqlEngine;
+  /** Whether a proxy must see BEGIN as a statement of its own. */
+  readonly needsSeparateBegin?: boolean;
+  /** Finds that out for later transactions, if it is still unknown. Call it in an open transaction. */
+  detectProxy?(runner: QueryRunner): Promise<void>;
   /** The schema that qualifies the name of the fence table. */
   readonly schema: string | undefined;
   /**
@@ -23,6 +28,8 @@ export interface EngineAdapter {
   /** Sends COMMIT with `send`. */
   commit(send: Send, mayWait: () => boolean): Promise<unknown>;
 }
+
+const behindPgpool = new WeakMap<DataSource, boolean>();
 
 type Connect = (runner: QueryRunner) => Promise<unknown>;
 
@@ -54,10 +61,21 @@ export async function createEngineAdapter(
     // In an aborted transaction, PostgreSQL silently turns COMMIT into ROLLBACK. The SELECT fails instead, so the
     // caller gets an error.
     const commit = (send: Send) => send('SELECT 1; COMMIT');
-    return { engine: 'postgres', schema: dataSource.options.schema, ...pooled, commit };
+    const detectProxy = async (runner: QueryRunner): Promise<void> => {
+      if (!behindPgpool.has(dataSource)) behindPgpool.set(dataSource, await isBehindPgpool(await runner.connect()));
+    };
+    const needsSeparateBegin = behindPgpool.get(dataSource) ?? true;
+    return {
+      engine: 'postgres',
+      schema: dataSource.options.schema,
+      ...pooled,
+      commit,
+      needsSeparateBegin,
+      detectProxy,
+    };
   }
   if (type === 'mysql' || type === 'mariadb') {
-    return { engine: await detectMysqlVariant(dataSource, connect), schema: undefined, ...pooled };
+    return { ...(await detectMysqlVariant(dataSource, connect)), schema: undefined, ...pooled };
   }
   const supported = 'postgres, mysql, mariadb and better-sqlite3';
   throw new LockUsageError(
@@ -65,22 +83,28 @@ export async function createEngineAdapter(
   );
 }
 
-const detectedEngines = new WeakMap<DataSource, SqlEngine>();
+type MysqlVariant = Pick<EngineAdapter, 'engine' | 'needsSeparateBegin'>;
+
+const detectedEngines = new WeakMap<DataSource, MysqlVariant>();
 
 /**
  * Queries the server version once per DataSource. MariaDB can be configured as either `mysql` or `mariadb`, and TypeORM
  * keeps only the digits of the version.
  */
-async function detectMysqlVariant(dataSource: DataSource, connect: Connect): Promise<SqlEngine> {
+async function detectMysqlVariant(dataSource: DataSource, connect: Connect): Promise<MysqlVariant> {
   const cached = detectedEngines.get(dataSource);
   if (cached !== undefined) return cached;
   const runner = dataSource.createQueryRunner();
   await connect(runner);
   try {
-    const [row] = (await runner.query('SELECT VERSION() AS version')) as { version: string }[];
+    const [row] = (await runner.query('SELECT VERSION() AS version, CONNECTION_ID() AS id')) as {
+      version: string;
+      id: unknown;
+    }[];
     const engine = /mariadb/i.test(row?.version ?? '') ? 'mariadb' : 'mysql';
-    detectedEngines.set(dataSource, engine);
-    return engine;
+    const variant: MysqlVariant = { engine, needsSeparateBegin: isBehindMysqlProxy(await runner.connect(), row?.id) };
+    detectedEngines.set(dataSource, variant);
+    return variant;
   } finally {
     await runner.release();
   }

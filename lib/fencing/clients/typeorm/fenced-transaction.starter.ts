@@ -32,10 +32,12 @@ export async function beginFencedTransaction(
   for (let attempt = 1; ; attempt++) {
     const fences = listFences(lease, options.tick);
     const timeoutMs = getTimeoutMs(lease);
-    const { raise, sendsOpening, restore } = createFencingCheck(adapter, options, timeoutMs);
+    const { raise, restore, ...check } = createFencingCheck(adapter, options, timeoutMs);
+    const sendsOpening = check.sendsOpening && !adapter.needsSeparateBegin;
     const afterBegin = async (runner: QueryRunner, opening: readonly string[]): Promise<void> => {
       await adapter.acquireWriteLock(mayWait);
       await raise(runner, fences, opening);
+      await adapter.detectProxy?.(runner);
     };
     try {
       // SQLite does not use the pool. Its dedicated connection is already open.
