@@ -1,9 +1,9 @@
 // An alias is a transaction's object for a row of which the request has its own, the original. The method may have
 // returned the alias, so it forwards to the original, and a change to either one is flushed once.
 
-import type { Method } from '../../transaction/intercept.js';
+import { createView, type Method } from '../../transaction/intercept.js';
 import type { Collection, Entity, EntityOwner, Values } from './mikro-orm.entity.js';
-import { findManaged, getState, getTarget, listProperties } from './mikro-orm.entity.js';
+import { findManaged, getState, getTarget, isCollection, listProperties, setRelation } from './mikro-orm.entity.js';
 
 const originals = new WeakMap<Entity, Entity>();
 
@@ -24,11 +24,23 @@ export function resolveAlias(value: unknown): unknown {
 /** @param getCurrent Returns the manager that the calling code works with. */
 export function forwardToOriginal(alias: Entity, getCurrent: () => EntityOwner): void {
   const original = getOriginal(alias);
-  getState(alias).__initialized = getState(original).__initialized;
-  for (const { name } of listProperties(alias)) {
+  Object.defineProperty(getState(alias), '__initialized', {
+    get: () => getState(original).__initialized,
+    set: (isInitialized: boolean) => (getState(original).__initialized ||= isInitialized),
+  });
+  for (const { name, mappedBy, inversedBy } of listProperties(alias)) {
+    const [collection, otherSide] = [alias[name], mappedBy ?? inversedBy];
+    if (isCollection(collection) && collection !== original[name])
+      forwardCollection(collection, original[name] as Collection);
     Object.defineProperty(alias, name, {
       get: () => original[name],
-      set: (value: unknown) => (original[name] = resolveAlias(value)),
+      set(value: unknown) {
+        // `invoice.order = alias` propagates to here. MikroORM would take the alias for a former order, and detach it.
+        const target = getTarget(resolveAlias(value));
+        if (otherSide && target && getTarget(target[otherSide]) === alias)
+          setRelation(target, otherSide, resolveAlias(target[otherSide]));
+        original[name] = resolveAlias(value);
+      },
       enumerable: Object.hasOwn(alias, name),
       configurable: true,
     });
@@ -47,13 +59,60 @@ export function forwardToOriginal(alias: Entity, getCurrent: () => EntityOwner):
   });
 }
 
-const resolveArgument = (arg: unknown): unknown => (Array.isArray(arg) ? arg.map(resolveAlias) : resolveAlias(arg));
+/** The method may also have returned a collection of an alias. */
+function forwardCollection(collection: Collection, original: Collection): void {
+  for (const key of Object.keys(collection)) Reflect.deleteProperty(collection, key);
+  const view = createView(original, () => undefined);
+  Object.setPrototypeOf(collection, view);
+}
 
-/** A collection of originals compares by identity, so it would ignore `order.lines.remove(alias)`. */
-export function acceptAliases(collection: Collection): void {
-  for (const name of ['add', 'remove', 'contains', 'removeWithoutPropagation']) {
-    const method = Reflect.get(Object.getPrototypeOf(collection) as object, name) as Method;
-    const value: Method = (...args) => method.apply(collection, args.map(resolveArgument));
-    Object.defineProperty(collection, name, { value, configurable: true, writable: true });
+/** The setters, collections and units of work that accept aliases. */
+const accepting = new WeakSet<object>();
+
+/**
+ * MikroORM compares entities by identity. It would ignore `order.tags.remove(alias)`, and delete the original as an
+ * orphan after `order.lines.set([alias])` or `order.invoice = alias`. This covers the entities related to `original`.
+ */
+export function acceptAliases(original: Entity, request: EntityOwner): void {
+  resolveArguments(request.getUnitOfWork(false), ['remove', 'scheduleOrphanRemoval', 'cancelOrphanRemoval']);
+  for (const { name, kind, mappedBy, inversedBy } of listProperties(original)) {
+    const [value, otherSide] = [original[name], mappedBy ?? inversedBy];
+    if (!otherSide || kind === '1:m') continue;
+    for (const related of isCollection(value) ? value.getItems(false) : [getTarget(value)]) {
+      const relation = related?.[otherSide];
+      if (isCollection(relation)) acceptAliasItems(relation);
+      else if (related) resolveAssignments(related, otherSide);
+    }
   }
+}
+
+export function acceptAliasItems(collection: Collection): void {
+  if (accepting.has(collection)) return;
+  // An alias that is already an item must stay removable.
+  const contains = collection.contains.bind(collection);
+  const resolve = (item: unknown): unknown => (contains(item, false) ? item : resolveAlias(item));
+  resolveArguments(collection, ['add', 'remove', 'contains', 'removeWithoutPropagation'], resolve);
+}
+
+function resolveArguments(target: object, methods: readonly string[], resolve = resolveAlias): void {
+  if (accepting.has(target)) return;
+  accepting.add(target);
+  for (const name of methods) {
+    const method = Reflect.get(target, name) as Method;
+    const value: Method = (first, ...rest) => {
+      const isList = Symbol.iterator in Object(first) && !getTarget(first);
+      const resolved = isList ? Array.from(first as Iterable<unknown>, resolve) : resolve(first);
+      return method.call(target, resolved, ...rest.map(resolve));
+    };
+    Object.defineProperty(target, name, { value, configurable: true, writable: true });
+  }
+}
+
+function resolveAssignments(entity: Entity, name: string): void {
+  const descriptor: { set?: Method } = Object.getOwnPropertyDescriptor(entity, name) ?? {};
+  const assign = descriptor.set;
+  if (!assign || accepting.has(assign)) return;
+  const set = (value: unknown): unknown => assign.call(entity, resolveAlias(value));
+  accepting.add(set);
+  Object.defineProperty(entity, name, { set });
 }

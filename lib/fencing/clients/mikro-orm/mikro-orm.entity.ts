@@ -14,6 +14,8 @@ export interface Property {
   readonly persist?: boolean;
   /** Set on the inverse side of a relation. */
   readonly mappedBy?: string;
+  /** Set on the owning side of a relation that has an inverse side. */
+  readonly inversedBy?: string;
   /** Set on a property of an embeddable. */
   readonly embedded?: readonly [parent: string, field: string];
   readonly embeddedProps?: Readonly<Record<string, Property>>;
@@ -39,13 +41,18 @@ interface State {
   __originalEntityData?: Values;
   __initialized: boolean;
   readonly __managed?: boolean;
+  /** Overrides whether a relation to the entity is serialized as an object. An INSERT sets it on related entities. */
+  __populated?: boolean;
   __em: unknown;
   toReference(): object;
 }
 
 export type Entity = Values & { readonly __helper: State };
 
-export interface Collection extends Methods<'isDirty' | 'isInitialized' | 'isPartial', boolean> {
+export interface Collection extends Methods<
+  'contains' | 'isDirty' | 'isInitialized' | 'isPartial' | 'shouldPopulate',
+  boolean
+> {
   owner: Entity;
   readonly property: Property;
   getItems(check: false): Entity[];
@@ -53,6 +60,8 @@ export interface Collection extends Methods<'isDirty' | 'isInitialized' | 'isPar
   getSnapshot(): Entity[] | undefined;
   hydrate(items: [], propagates: false, isPartial: boolean): void;
   addWithoutPropagation(item: Entity): void;
+  removeWithoutPropagation(item: Entity): void;
+  populated(isPopulated: boolean): void;
   setDirty(isDirty: boolean): void;
 }
 
@@ -108,6 +117,20 @@ export function findManaged(manager: EntityOwner, entity: Entity): Entity | unde
 export function getTarget(value: unknown): Entity | undefined {
   const target: unknown = hasMethods(value, 'unwrap', 'getEntity') ? (value as Methods<'unwrap'>).unwrap() : value;
   return '__helper' in Object(target) ? (target as Entity) : undefined;
+}
+
+/** Bypasses the setter, which would also change the other side, and could remove the old value as an orphan. */
+export function setRelation(entity: Entity, name: string, value: unknown): void {
+  getState(entity).__data[name] = value;
+  // Not every property has an accessor.
+  if (entity[name] !== value) entity[name] = value;
+}
+
+/** A lazy property with `ref: true` has a wrapper even before it is loaded. */
+export function isUnloaded(value: unknown): boolean {
+  return hasMethods(value, 'unwrap', 'bind')
+    ? !(value as Methods<'isInitialized', boolean>).isInitialized()
+    : value === undefined;
 }
 
 export function listProperties(entity: Entity): Property[] {

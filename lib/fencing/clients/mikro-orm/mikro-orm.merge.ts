@@ -6,7 +6,14 @@
  * and keeps an unflushed change unless the database has a new value for that column.
  */
 
-import { acceptAliases, forwardToOriginal, getOriginal, resolveAlias, setOriginal } from './mikro-orm.alias.js';
+import {
+  acceptAliases,
+  acceptAliasItems,
+  forwardToOriginal,
+  getOriginal,
+  resolveAlias,
+  setOriginal,
+} from './mikro-orm.alias.js';
 import type { Collection, Comparator, Entity, EntityOwner, Identity, Property, Values } from './mikro-orm.entity.js';
 import {
   findManaged,
@@ -15,7 +22,9 @@ import {
   getTarget,
   hasKnownState,
   isCollection,
+  isUnloaded,
   listProperties,
+  setRelation,
 } from './mikro-orm.entity.js';
 
 interface MergeOptions {
@@ -46,6 +55,7 @@ export function mergeEntities(tx: EntityOwner, request: EntityOwner, options: Me
     identityMap.store(own);
   }
   for (const { fresh } of duplicates) forwardToOriginal(fresh, getCurrent);
+  for (const { own } of duplicates) acceptAliases(own, request);
   for (const identity of deleted) {
     const own = identityMap.getByHash(...identity);
     const isCreatedAgain = getIdentityMap(tx).getByHash(...identity) !== undefined;
@@ -67,6 +77,10 @@ function listSnapshotKeys({ name, embeddedProps = {} }: Property): string[] {
 function mergeColumns(own: Entity, fresh: Entity, comparator: Comparator): void {
   const [state, freshState] = [getState(own), getState(fresh)];
   state.__initialized ||= freshState.__initialized;
+  if (freshState.__populated !== undefined) state.__populated = freshState.__populated;
+  // A reference has the base class until its row is loaded.
+  if (fresh.constructor.prototype instanceof own.constructor)
+    Object.setPrototypeOf(own, Object.getPrototypeOf(fresh) as object);
   // A flush would write every value of a mere reference.
   if (!state.__initialized) return;
   const { __originalEntityData: after = {}, __loadedProperties: loaded } = freshState;
@@ -83,11 +97,10 @@ function mergeColumns(own: Entity, fresh: Entity, comparator: Comparator): void 
     const keys = listSnapshotKeys(property).filter((key) => after[key] !== undefined || loaded.has(key));
     // The request cannot have an unflushed change to a version, a formula or a property that it has not loaded.
     const isWritable = state.__meta.comparableProps.some(({ name }) => name === property.name);
-    const isMissing =
-      target[field] === undefined && listSnapshotKeys(property).every((key) => before[key] === undefined);
+    const isMissing = isUnloaded(target[field]) && listSnapshotKeys(property).every((key) => before[key] === undefined);
     const isLoaded = keys.length > 0 || source[field] !== undefined;
     if (!(isWritable && !isMissing ? keys.some((key) => changes.includes(key)) : isLoaded)) return;
-    if (target === own && property.kind !== 'scalar') setRelation(own, field, source[field]);
+    if (target === own && property.kind !== 'scalar') moveRelation(own, property, resolveAlias(source[field]));
     else target[field] = source[field];
     for (const key of listSnapshotKeys(property)) before[key] = after[key];
   };
@@ -102,12 +115,14 @@ function haveSameClass(a: unknown, b: unknown): boolean {
   return Boolean(a) && Boolean(b) && Object.getPrototypeOf(a) === Object.getPrototypeOf(b);
 }
 
-/** Bypasses the setter, which would also change the other side, and could remove the old value as an orphan. */
-function setRelation(entity: Entity, name: string, value: unknown): void {
-  const resolved = resolveAlias(value);
-  getState(entity).__data[name] = resolved;
-  // Not every property has an accessor.
-  if (entity[name] !== resolved) entity[name] = resolved;
+/** The former parent must lose the entity, or it could delete it later, as an orphan or by a cascade. */
+function moveRelation(entity: Entity, { name, inversedBy }: Property, value: unknown): void {
+  const former = getTarget(resolveAlias(entity[name]));
+  setRelation(entity, name, value);
+  if (!former || !inversedBy || former === getTarget(value)) return;
+  const otherSide = former[inversedBy];
+  if (isCollection(otherSide)) otherSide.removeWithoutPropagation(entity);
+  else if (getTarget(otherSide) === entity) setRelation(former, inversedBy, null);
 }
 
 /** Merges the relations that have no column, and points all others to the request's objects. */
@@ -156,6 +171,12 @@ function mergeCollection(own: Collection, fresh: Collection, request: EntityOwne
   if (own === fresh && own.getItems(false).every((item) => item === getOriginal(item))) return;
   const stored = new Set(fresh.getItems(false).map(getOriginal));
   const current = new Set(own.getItems(false).map(getOriginal));
+  const isPopulated = fresh.shouldPopulate(true);
+  // The argument makes no difference after a call of `populated()`.
+  if (fresh.isInitialized(true) && isPopulated === fresh.shouldPopulate(false)) own.populated(isPopulated);
+  acceptAliasItems(own);
+  // With `fixedOrder`, the order of the items can be an unflushed change too.
+  if (!own.property.mappedBy && own.isInitialized() && own.isDirty() && hasSnapshot(own, [...stored])) return;
   const kept = [...stored].filter((item) => current.has(item) || !isUnflushedItem(own, item, request));
   const added = [...current].filter((item) => !stored.has(item) && isUnflushedItem(own, item, request));
   // Hydrating with the items would change their side of the relation, and cancel their pending removal.
@@ -163,5 +184,9 @@ function mergeCollection(own: Collection, fresh: Collection, request: EntityOwne
   for (const item of stored) own.getSnapshot()?.push(item);
   for (const item of [...kept, ...added]) own.addWithoutPropagation(item);
   own.setDirty(added.length > 0 || kept.length < stored.size);
-  acceptAliases(own);
+}
+
+function hasSnapshot(collection: Collection, items: readonly Entity[]): boolean {
+  const snapshot = collection.getSnapshot();
+  return snapshot?.length === items.length && snapshot.every((item, index) => item === items[index]);
 }
