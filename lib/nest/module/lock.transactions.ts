@@ -129,10 +129,12 @@ export class ApplicationTransactionRunner implements TransactionRunner, OnApplic
   #checkTransactionHost(): void {
     const usedBy = [...this.#methods.values()].flatMap((methods) => [...methods]).join(', ');
     const isRegistered = parseClients(this.options.transactions).some(([, client]) => getHooks(client).usesHost);
-    if (usedBy === '' || isRegistered || !this.detector.hasTransactionHost) return;
+    const isJoined = (host: object): boolean =>
+      [...this.#sources.values()].some((source) => ignoreErrors(() => source.joins?.(Reflect.get(host, 'tx'))));
+    if (usedBy === '' || isRegistered || this.detector.transactionHosts.every(isJoined)) return;
     new Logger('nestjs-locked').warn(
       `In ${usedBy}, queries on \`txHost.tx\` and in @Transactional() methods are neither fenced nor rolled back. Set the ` +
-        '`transactions` option of LockModule to clsTransactions(txHost). With TypeORM, use currentTransaction() instead.',
+        '`transactions` option of LockModule to clsTransactions(txHost). With TypeORM, set `joinRepositories: true` instead.',
     );
   }
 

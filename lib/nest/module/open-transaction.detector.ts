@@ -9,8 +9,8 @@ import { findTransactionProbe, type TransactionProbe } from '../../fencing/clien
  * throwing.
  */
 export class OpenTransactionDetector {
-  /** Whether one of the providers is a TransactionHost of nestjs-cls. */
-  hasTransactionHost = false;
+  /** The providers that are a TransactionHost of nestjs-cls. */
+  readonly transactionHosts: object[] = [];
   readonly #probes: TransactionProbe[] = [];
   readonly #warnedMethods = new Set<string>();
 
@@ -20,7 +20,7 @@ export class OpenTransactionDetector {
       // Some providers, such as the proxies of nestjs-cls, throw when they are used or probed outside a request.
       const probe = ignoreErrors(() => findTransactionProbe(candidate));
       if (probe) this.addProbe(probe);
-      if (probe && isTransactionHost(candidate)) this.hasTransactionHost = true;
+      if (probe && isTransactionHost(candidate)) this.transactionHosts.push(candidate);
     }
   }
 

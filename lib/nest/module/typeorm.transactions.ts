@@ -6,6 +6,8 @@ import type { OpenTransactionDetector } from './open-transaction.detector.js';
 /** A database that the `transaction` option can name. */
 export interface TransactionSource {
   run(held: LeaseOrSet, tick: Date | undefined, callback: () => Promise<unknown>, usedBy?: string): Promise<unknown>;
+  /** Whether the queries of this client join its transactions by themselves. */
+  joins?(client: unknown): boolean;
   /** Returns why its transactions will fail, if that can be known in advance. */
   findProblem(): Promise<string | undefined>;
 }
@@ -30,6 +32,7 @@ export async function findTypeOrmDataSource(
   return {
     run: (held, tick, callback) =>
       fencedTransaction(dataSource, held, { tick, mysqlIdleTimeout, joinRepositories }, callback),
+    joins: (client) => joinRepositories === true && client === Reflect.get(dataSource, 'manager'),
     findProblem: () => findFenceTableProblem(dataSource),
   };
 }
