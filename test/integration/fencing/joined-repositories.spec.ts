@@ -1,3 +1,4 @@
+import type { Pool } from 'pg';
 import {
   BaseEntity,
   type DataSource,
@@ -15,8 +16,8 @@ import {
 import { memory } from '../../../lib/backends/memory/index.js';
 import { detached, Locker, LockUsageError, StaleTokenError } from '../../../lib/core/index.js';
 import { runAsSeparateCaller } from '../../../lib/core/lease/current-lease.js';
-import { allowWarnings } from '../../support/allow-warnings.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 import { Gate } from '../nest/gate.js';
 import {
   acquireOlderAndNewer,
@@ -27,9 +28,6 @@ import {
   readSold,
   Stock,
 } from './fencing.fixture.js';
-
-// pg prints this for concurrent queries in any transaction.
-allowWarnings(/^DeprecationWarning Calling client\.query\(\)/);
 
 class Item extends BaseEntity {
   id!: number;
@@ -304,6 +302,24 @@ describe.each(FIXTURE_ENGINES)("TypeORM's repositories in a fenced transaction o
     expect([await sold(), warnings]).toEqual([3, []]);
   });
 
+  it.each([JOIN, {}])("warn about an event handler that has joined its publisher's lease, with %j", async (options) => {
+    const locker = createLocker();
+    const handle = () => locker.using(`stock:${id}`, { reentrant: true }, () => add(1));
+    await locker.using(`stock:${id}`, { method: `Shop.sell${id}` }, (lease) =>
+      fencedTransaction(dataSource, lease, options, () => runAsSeparateCaller(handle)),
+    );
+    expect(warnings).toEqual([expect.stringMatching(/Shop\.sell\d+ .*event handler.*unsafe.*emitAsync/)]);
+  });
+
+  it.each([undefined, 'results'])('cause no warning for a cached read, with the table name %s', async (tableName) => {
+    const source = await fixture.open({ cache: tableName === undefined ? true : { tableName } });
+    const table = source.driver.escape(tableName ?? 'query-result-cache');
+    const columns = 'identifier text, time bigint, duration int, query text, result text';
+    await fixture.createTable(`CREATE TABLE ${table} (${columns})`, table);
+    await run(() => source.manager.find(Stock, { where: { id }, cache: true }), {}, source);
+    expect([await source.query(`SELECT 1 AS one FROM ${table}`), warnings]).toEqual([[{ one: 1 }], []]);
+  });
+
   it('warn about a write during the rollback', async () => {
     const gate = new Gate();
     dataSource.subscribers.push({ beforeTransactionRollback: () => gate.pass() });
@@ -336,7 +352,57 @@ describe.each(FIXTURE_ENGINES)("TypeORM's repositories in a fenced transaction o
     });
   });
 
+  if (engine === 'postgres') {
+    it('send one query at a time, because pg deprecates its queue', async () => {
+      const source = await fixture.open({ poolSize: 1 });
+      const runner = source.createQueryRunner();
+      const client = (await runner.connect()) as { query(...args: unknown[]): Promise<unknown> };
+      await runner.release();
+      const send = client.query.bind(client);
+      let [running, most] = [0, 0];
+      client.query = (...args) => {
+        most = Math.max(most, ++running);
+        return send(...args).finally(() => running--);
+      };
+      await run(() => Promise.all([1, 2, 4].map((amount) => add(amount, source.manager))), JOIN, source);
+      expect([await sold(), most]).toEqual([7, 1]);
+    });
+
+    it('fail a call that waits for a connection when the data source is destroyed', async () => {
+      const source = await fixture.open({ poolSize: 1 });
+      const gate = new Gate();
+      const holder = run(() => gate.pass(), JOIN, source);
+      await gate.entered;
+      const waiter = Promise.allSettled([run(sold, JOIN, source)]);
+      const pool = Reflect.get(source.driver, 'master') as Pool;
+      await pollUntil('the call waits', () => Promise.resolve(pool.waitingCount === 1));
+      await source.destroy();
+      gate.open();
+      await expect(holder).rejects.toThrow(/released/);
+      expect(await waiter).toMatchObject([{ reason: { message: expect.stringContaining('was destroyed') } }]);
+    });
+  }
+
   if (engine === 'mariadb') {
+    it('fail the call before clear() commits it', () => expectRefusal(() => stocks.clear(), /TRUNCATE/));
+
+    it('report a deadlock that was caught around a nested transaction', async () => {
+      const ids = [id, (await createStock(dataSource)).id];
+      const gates = [new Gate(), new Gate()];
+      const cross = async (i: number) => {
+        await stocks.update(ids[i]!, { sold: 1 });
+        await gates[i]!.pass();
+        await Promise.allSettled([dataSource.transaction(() => stocks.update(ids[1 - i]!, { sold: 2 }))]);
+      };
+      const calls = ids.map((key, i) =>
+        createLocker().using(`stock:${key}`, (lease) => fencedTransaction(dataSource, lease, JOIN, () => cross(i))),
+      );
+      await Promise.all(gates.map((gate) => gate.entered));
+      for (const gate of gates) gate.open();
+      const failures = (await Promise.allSettled(calls)).filter(({ status }) => status === 'rejected');
+      expect(failures).toMatchObject([{ reason: { errno: 1213 } }]);
+    });
+
     const openStream = () => dataSource.createQueryBuilder().from(Stock, 'a').from(Stock, 'b').stream();
 
     it('continue after a stream that is read or destroyed', async () => {
@@ -346,6 +412,27 @@ describe.each(FIXTURE_ENGINES)("TypeORM's repositories in a fenced transaction o
         await add(1);
       });
       expect(await sold()).toBe(1);
+    });
+
+    it("join from a stream's listener", async () => {
+      await runAndDecline(async () => {
+        const stream = await openStream();
+        await new Promise((resolve) => stream.on('end', () => resolve(add(1))).resume());
+      });
+      expect(await sold()).toBe(0);
+    });
+
+    it('open a stream after the queries that are running', async () => {
+      // The rows must not fit into the stream's buffer.
+      const numbers = `(SELECT ${Array.from({ length: 30 }, (_, i) => i).join(' UNION SELECT ')})`;
+      const rows = await run(async () => {
+        const [, stream] = await Promise.all([
+          dataSource.query('SELECT 1'),
+          dataSource.createQueryRunner().stream(`SELECT 1 FROM ${numbers} a, ${numbers} b`),
+        ]);
+        return (await stream.toArray()).length;
+      });
+      expect(rows).toBe(900);
     });
 
     it.each<[string, Step]>([

@@ -107,7 +107,7 @@ export async function fencedTransaction<T>(
         return runInTransactionScope(dataSource, manager, () => router.run(joined, () => work(manager)), lease);
       };
       const run = (): Promise<T> =>
-        runAndCommit(transaction, runWork, { engine: adapter.engine, sendCommit, assertHeld }).catch(
+        runAndCommit(transaction, runWork, { engine: adapter.engine, sendCommit, assertHeld, joins }).catch(
           (error: unknown) => {
             throw explainLoss(error) ?? error;
           },

@@ -1,6 +1,7 @@
 import type { QueryRunner } from 'typeorm';
 import { LockBackendError, type LockErrorContext } from '../../../core/contract/errors.js';
 import { withTimeout } from '../../../core/util/watchdog.js';
+import { getDataSource } from './data-source.js';
 
 /** Longer than any normal wait on a busy pool. */
 const CONNECT_TIMEOUT_MS = 30_000;
@@ -19,12 +20,15 @@ export async function connectFromPool(
   context: LockErrorContext,
 ): Promise<void> {
   const deadline = performance.now() + CONNECT_TIMEOUT_MS;
+  const wasInitialized = getDataSource(runner).isInitialized;
   const connection = { isReady: false };
   const connected = runner.connect().then(() => {
     connection.isReady = true;
   });
   try {
     while (!connection.isReady && performance.now() < deadline && mayWait()) {
+      // A pool of pg that has ended never answers its waiters.
+      if (wasInitialized && !getDataSource(runner).isInitialized) throw createDestroyedError(context);
       await withTimeout(connected, POLL_INTERVAL_MS, { keepAlive: true });
     }
     if (!connection.isReady) throw new Error('Timed out waiting for a connection from the pool.');
@@ -45,4 +49,9 @@ function createPoolExhaustedError(cause: unknown, context: LockErrorContext): Lo
     "No connection became available in the DataSource's pool, probably because open transactions hold them all. " +
     'Acquire the lock outside other transactions, or increase `poolSize`.';
   return new LockBackendError(message, { ...context, outcome: 'not-applied', transient: true, cause });
+}
+
+function createDestroyedError(context: LockErrorContext): LockBackendError {
+  const message = 'The DataSource was destroyed while the transaction waited for a connection.';
+  return new LockBackendError(message, { ...context, outcome: 'not-applied' });
 }

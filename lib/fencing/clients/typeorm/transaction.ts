@@ -5,6 +5,7 @@ import type { SqlEngine } from '../../../sql-common/engine.js';
 import { warnAfterCommit } from '../../transaction/transaction.errors.js';
 import { guardAgainstDeadlock } from './deadlock.guard.js';
 import { deferBegin, isBeginObserved } from './deferred-begin.js';
+import { queueQueries } from './joining/pg.queue.js';
 import { closeOnDestroy } from './postgres.shutdown.js';
 import { QueryMonitor, type SendCommit } from './query.monitor.js';
 
@@ -112,6 +113,8 @@ interface CommitOptions {
   readonly sendCommit: SendCommit;
   /** Set for a fenced transaction. It runs before TypeORM's subscribers, and throws if the lease has ended. */
   readonly assertHeld?: () => void;
+  /** Whether repositories join the transaction. */
+  readonly joins?: boolean;
 }
 
 /**
@@ -121,7 +124,7 @@ interface CommitOptions {
 export async function runAndCommit<T>(
   { runner, close }: OpenTransaction,
   work: (manager: EntityManager) => Promise<T>,
-  { engine, sendCommit, assertHeld }: CommitOptions,
+  { engine, sendCommit, assertHeld, joins = false }: CommitOptions,
 ): Promise<T> {
   const monitor = new QueryMonitor(runner, assertHeld && engine);
   let hasSucceeded = false;
@@ -129,6 +132,7 @@ export async function runAndCommit<T>(
   try {
     if (engine === 'mysql' || engine === 'mariadb')
       removeGuard = guardAgainstDeadlock(Object(await runner.connect()) as object);
+    if (engine === 'postgres' && joins) removeGuard = queueQueries((await runner.connect()) as object);
     const result = await work(runner.manager);
     await monitor.endCallback('before commit');
     monitor.assertOpen();

@@ -1,6 +1,7 @@
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import type { SqlEngine } from '../../../../sql-common/engine.js';
 import { intercept } from '../../../transaction/intercept.js';
+import { commitsImplicitly } from '../../../transaction/transaction-control.js';
 import { createLateQueryError } from '../../../transaction/transaction.errors.js';
 import { isWrite } from './is-write.js';
 import { isAtLeast, readIsolation } from './isolation-level.js';
@@ -11,6 +12,9 @@ type Query = (...args: unknown[]) => Promise<unknown>;
 const NOTHING_TO_ROLL_BACK =
   'A query runner was rolled back without a transaction of its own, so its writes cannot be undone. With ' +
   '`joinRepositories`, call connect() and startTransaction() on a new runner before you use it.';
+const IMPLICIT_COMMIT =
+  'With `joinRepositories`, a statement such as TRUNCATE, CREATE or ALTER would commit the fenced transaction early. ' +
+  'Move it out of the transaction. Instead of clear(), which sends TRUNCATE, delete the rows.';
 
 const joinedRunners = new WeakSet<QueryRunner>();
 
@@ -122,6 +126,7 @@ export class JoinedTransaction {
       },
       query: async (...args: unknown[]) => {
         assertInTime();
+        if (commitsImplicitly(String(args[0]), this.engine)) stack.fail(IMPLICIT_COMMIT);
         hasWritten ||= isWrite(String(args[0]));
         return await stack.query(runner, () => this.#query(...args));
       },

@@ -3,18 +3,21 @@
 // joined runner, or a runner of the pool that warns about writes. Other callers pay for one lookup of the async context.
 
 import type { DataSource, QueryRunner } from 'typeorm';
-import { getInheritedScopes } from '../../../../core/lease/current-lease.js';
+import { getInheritedScopes, isInsideReentrantCall, listLeases } from '../../../../core/lease/current-lease.js';
 import { getCaller } from '../../../../core/util/current-caller.js';
 import { warnOnce } from '../../../../core/util/warn.js';
 import { warnAtCallSite } from '../../../check/warn-at-call-site.js';
 import type { Method } from '../../../transaction/intercept.js';
 import { findTransactionScope } from '../current-transaction.js';
-import { isWrite } from './is-write.js';
+import { isWrite, writesQueryCache } from './is-write.js';
 import type { JoinedTransaction } from './joined.transaction.js';
 
 const BYPASS =
   'wrote through a repository or the DataSource, outside its fenced transaction. This is unsafe: the write is neither ' +
   'fenced nor rolled back. Set `joinRepositories: true`, or write through currentTransaction(). If it is intended, wrap it in detached().';
+const HANDLER_BYPASS =
+  'shared its lease with an event handler that wrote outside the fenced transaction. This is unsafe: the write is neither ' +
+  'fenced nor rolled back. Write through currentTransaction(), or await emitAsync() with `joinRepositories: true`.';
 const AFTER_ROLLBACK =
   'left a task running that wrote although the transaction was rolled back. This is unsafe: the write is stored, and is ' +
   'not fenced. Await every query, use Promise.allSettled() instead of Promise.all(), or start independent work in detached().';
@@ -60,30 +63,41 @@ export class QueryRouter {
   #reportWrite(): void {
     if (this.#phase === 'ending') this.#wroteWhileEnding = true;
     if (this.#phase === 'ending' || this.#phase === 'silent') return;
-    const problem = this.#phase === 'callback' ? BYPASS : AFTER_ROLLBACK;
+    const bypass = this.#isOwner() ? BYPASS : HANDLER_BYPASS;
+    const problem = this.#phase === 'callback' ? bypass : AFTER_ROLLBACK;
     if (this.method === undefined) warnAtCallSite(`A callback of fencedTransaction() ${problem}`);
     else warnOnce('FENCING', `${this.method} ${problem}`);
   }
 
-  /** Returns the router of the transaction that the calling code owns or has owned. */
+  #isOwner(): boolean {
+    return this.#inherited === getInheritedScopes();
+  }
+
+  /** A handler that shares the lease does not join, because the callback may end in the middle of its writes. */
+  #getJoined(): JoinedTransaction | undefined {
+    return this.#isOwner() ? this.#joined : undefined;
+  }
+
+  /** Returns the router of the transaction that the calling code owns or has owned, or whose lease it shares. */
   static #find(dataSource: DataSource): QueryRouter | undefined {
     const scope = findTransactionScope(dataSource);
     if (!scope || scope.caller !== getCaller()) return undefined;
     const router = routers.get(scope);
-    return router && router.#inherited === getInheritedScopes() ? router : undefined;
+    if (!router || router.#isOwner()) return router;
+    return scope.leases && listLeases(scope.leases).some(isInsideReentrantCall) ? router : undefined;
   }
 
   static #install(dataSource: DataSource, joins: boolean): void {
     wrapOnce(dataSource, 'createQueryRunner', (_, create) => {
       const router = QueryRouter.#find(dataSource);
       if (!router) return create();
-      return router.#joined?.createRunner() ?? QueryRouter.#watch(dataSource, create() as QueryRunner);
+      return router.#getJoined()?.createRunner() ?? QueryRouter.#watch(dataSource, create() as QueryRunner);
     });
     if (!joins) return;
     // `DataSource.transaction()` calls this method.
     wrapOnce(dataSource.manager, 'transaction', (args, proceed) => {
       const router = QueryRouter.#find(dataSource);
-      return (router && router.#joined?.runNested(args)) ?? proceed();
+      return (router && router.#getJoined()?.runNested(args)) ?? proceed();
     });
   }
 
@@ -91,7 +105,7 @@ export class QueryRouter {
   static #watch(dataSource: DataSource, runner: QueryRunner): QueryRunner {
     wrapOnce(runner, 'query', ([sql], send) => {
       const router = QueryRouter.#find(dataSource);
-      if (router && isWrite(String(sql))) router.#reportWrite();
+      if (router && isWrite(String(sql)) && !writesQueryCache(String(sql), dataSource)) router.#reportWrite();
       return send();
     });
     return runner;

@@ -2,11 +2,12 @@
 // savepoint undoes everything since, whoever sent it. While one is open, only the code inside it may therefore query:
 // the runner that began it, and the callback of `transaction()`. Any other query fails the whole transaction.
 
-import { AsyncLocalStorage } from 'node:async_hooks';
+import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
 import type { Readable } from 'node:stream';
 import type { QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../../../core/contract/errors.js';
 import { createLateQueryError } from '../../../transaction/transaction.errors.js';
+import { endsMysqlTransaction } from '../deadlock.guard.js';
 
 /** Refers to no runner, because a timer can keep it for long. */
 interface Savepoint {
@@ -48,7 +49,12 @@ export class SavepointStack {
       this.#stream = 'opening';
       let stream: T | undefined;
       try {
+        // A query that has not reached the connection yet would wait for the stream's reader.
+        await Promise.allSettled(this.#running);
+        if (this.#failure) throw this.#failure.error;
         stream = await open();
+        // Listeners would run in the async context of the socket, and their queries would use the pool.
+        stream.emit = AsyncResource.bind(stream.emit.bind(stream));
         return stream;
       } finally {
         this.#stream = stream;
@@ -147,6 +153,10 @@ export class SavepointStack {
     this.#running.add(query);
     try {
       return await query;
+    } catch (error) {
+      // The savepoints are gone too, and that error would hide this one.
+      if (endsMysqlTransaction(error)) this.#failure ??= { error };
+      throw error;
     } finally {
       this.#running.delete(query);
     }
