@@ -67,6 +67,6 @@ export class ReplyTracker {
     this.#lastReply = reply;
     const endOfTurn = setImmediate(() => (reply.isInThisTurn = false));
     // A test may have installed its fake timers before this module was loaded. The open check then runs.
-    reply.isInThisTurn = endOfTurn.constructor.name === 'Immediate';
+    reply.isInThisTurn = (Object(endOfTurn) as object).constructor.name === 'Immediate';
   }
 }

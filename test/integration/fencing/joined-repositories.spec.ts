@@ -282,6 +282,14 @@ describe.each(FIXTURE_ENGINES)("TypeORM's repositories in a fenced transaction o
       expect(warnings).toEqual([expect.stringContaining('outside its fenced transaction')]);
     });
 
+    it('include Active Record even without the option', async () => {
+      const write = () => Item.create({ id, sold: 1 }).save();
+      await runAndDecline(write, {});
+      expect(await sold()).toBe(0);
+      await plainTransaction(dataSource, write);
+      expect([await sold(), warnings]).toEqual([1, []]);
+    });
+
     it('leave Active Record on its data source', async () => {
       await run(sold);
       expect(Item.getRepository().manager === dataSource.manager).toBe(true);

@@ -5,6 +5,7 @@ import type { LeaseSet } from '../../../core/lease/lease-set.js';
 import {
   adviseOnMissingTransaction,
   encloses,
+  isInherited,
   type TransactionOrigin,
   TransactionScopes,
 } from '../../transaction/transaction-scopes.js';
@@ -53,6 +54,11 @@ export function findCurrentTransaction(): EntityManager | undefined {
 /** Returns the innermost transaction of this DataSource around the calling code, even if it has ended. */
 export function findTransactionScope(dataSource: DataSource): TransactionOrigin | undefined {
   return scopes.find(({ client }) => client === dataSource);
+}
+
+/** Returns the manager of the open transaction on this DataSource, unless that belongs to another caller. */
+export function findOwnTransaction(dataSource: DataSource): EntityManager | undefined {
+  return scopes.findOpen((scope) => scope.client === dataSource && !isInherited(scope))?.tx;
 }
 
 /** Whether the calling code was started inside a transaction that is still open, even one of another caller. */

@@ -1,7 +1,6 @@
-import type { BaseEntity, DataSource, DataSourceOptions } from 'typeorm';
+import type { DataSource, DataSourceOptions } from 'typeorm';
 import { LockUsageError } from '../../../core/contract/errors.js';
-import { ignoreErrors } from '../../../core/util/ignore-errors.js';
-import { getDataSource } from './data-source.js';
+import { saveActiveRecord } from './sqlite.active-record.js';
 
 /** The subset of the better-sqlite3 `Database` API that this module uses. */
 interface SqliteHandle {
@@ -62,23 +61,6 @@ export async function openDedicatedConnection(appDataSource: DataSource): Promis
   // Share the array instead of copying it, because NestJS providers add themselves to it later.
   Object.assign(source, { subscribers: appDataSource.subscribers });
   return connection;
-}
-
-/**
- * TypeORM binds Active Record classes to the DataSource that was initialised last. On the dedicated one, the queries of
- * all callers would run in whichever transaction is open.
- *
- * @returns a function that restores the current bindings
- */
-function saveActiveRecord({ entityMetadatas }: DataSource): () => void {
-  const bindings = entityMetadatas
-    .map(({ target }) => target as typeof BaseEntity)
-    .filter((entity) => typeof entity.useDataSource === 'function')
-    // `getRepository()` throws if the class is not bound.
-    .map((entity) => ({ entity, source: ignoreErrors(() => getDataSource(entity.getRepository().manager)) }));
-  return () => {
-    for (const { entity, source } of bindings) entity.useDataSource(source ?? null);
-  };
 }
 
 /**

@@ -60,6 +60,13 @@ export class QueryRouter {
     if (this.#wroteWhileEnding) this.#reportWrite();
   }
 
+  /** Whether the calling code was started by a running callback with `joinRepositories`. */
+  static isJoining(dataSource: DataSource): boolean {
+    const scope = findTransactionScope(dataSource);
+    const router = scope && routers.get(scope);
+    return router !== undefined && router.#joined !== undefined;
+  }
+
   #reportWrite(): void {
     if (this.#phase === 'ending') this.#wroteWhileEnding = true;
     if (this.#phase === 'ending' || this.#phase === 'silent') return;
