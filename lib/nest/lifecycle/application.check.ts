@@ -1,8 +1,9 @@
-import { Injectable, Logger, type OnModuleInit } from '@nestjs/common';
+import { Injectable, Logger, type OnApplicationBootstrap, type OnModuleInit } from '@nestjs/common';
 import { DiscoveryService, ModulesContainer } from '@nestjs/core';
 import { isRpcHandler } from '../decorators/handler.kind.js';
 import { getLockedMethods } from '../decorators/lock.metadata.js';
 import { LOCKERS } from '../module/open-lockers.js';
+import { checkBullWorkers } from './bullmq-workers.js';
 import { discoverInstances } from './instances.js';
 import { warnAboutMissingInternal } from './missing-internal.js';
 
@@ -11,7 +12,7 @@ import { warnAboutMissingInternal } from './missing-internal.js';
  * NestJS calls no lifecycle hooks of a provider that has become request-scoped.
  */
 @Injectable()
-export class ApplicationCheck implements OnModuleInit {
+export class ApplicationCheck implements OnModuleInit, OnApplicationBootstrap {
   constructor(
     private readonly discovery: DiscoveryService,
     private readonly modules: ModulesContainer,
@@ -39,6 +40,10 @@ export class ApplicationCheck implements OnModuleInit {
           'unless you set `subscribe: { fromBeginning: true }`. For these transports, use NestJS 11.1.4 or newer.',
       );
     }
+  }
+
+  onApplicationBootstrap(): void {
+    checkBullWorkers(this.discovery);
   }
 }
 

@@ -1,5 +1,6 @@
 import type { DiscoveryService } from '@nestjs/core';
 import { discoverInstances } from './instances.js';
+import { warnAboutMissingInternal } from './missing-internal.js';
 
 /** The part of a BullMQ worker that is used here. */
 interface Worker {
@@ -11,7 +12,24 @@ interface Worker {
 
 /** The part of a WorkerHost of `@nestjs/bullmq` that is used here. Its `worker` getter throws if there is no worker. */
 interface WorkerHost {
-  readonly _worker?: Worker;
+  readonly worker?: Worker;
+}
+
+/** Warns if a member that {@link closeBullWorkers} needs is missing. Call it after the workers have been created. */
+export function checkBullWorkers(discovery: DiscoveryService): void {
+  const hosts = findHosts(discovery);
+  if (hosts.some((host) => !('worker' in host))) {
+    warnAboutMissingInternal(
+      'WorkerHost.worker',
+      'BullMQ workers keep taking jobs during a shutdown, and those jobs can lose their locks. Close the workers in `beforeApplicationShutdown()`.',
+    );
+  }
+  if (hosts.flatMap(getWorkers).some((worker) => typeof worker.whenCurrentJobsFinished !== 'function')) {
+    warnAboutMissingInternal(
+      'Worker.whenCurrentJobsFinished',
+      'In `onApplicationShutdown()`, `close(true)` cannot make a BullMQ worker abandon its active jobs. Call it in `beforeApplicationShutdown()`.',
+    );
+  }
 }
 
 /**
@@ -19,14 +37,23 @@ interface WorkerHost {
  * NestJS closes them only after other modules, so a job could lose its connections or its lock halfway.
  */
 export async function closeBullWorkers(discovery: DiscoveryService): Promise<void> {
-  const closing: Promise<void>[] = [];
-  for (const { instance } of discoverInstances(discovery)) {
+  await Promise.all(findHosts(discovery).flatMap(getWorkers).map(closeWorker));
+}
+
+function findHosts(discovery: DiscoveryService): WorkerHost[] {
+  return [...discoverInstances(discovery)].flatMap(({ instance }) => {
     const type = Reflect.getPrototypeOf(instance)?.constructor;
-    const isProcessor = type && Reflect.hasMetadata('bullmq:processor_metadata', type);
-    const worker = isProcessor ? (instance as WorkerHost)._worker : undefined;
-    if (worker) closing.push(closeWorker(worker));
+    return type && Reflect.hasMetadata('bullmq:processor_metadata', type) ? [instance] : [];
+  });
+}
+
+function getWorkers(host: WorkerHost): Worker[] {
+  try {
+    return host.worker ? [host.worker] : [];
+  } catch {
+    // With `manualRegistration`, the application may never create the worker.
+    return [];
   }
-  await Promise.all(closing);
 }
 
 async function closeWorker(worker: Worker): Promise<void> {

@@ -1,10 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { jest } from '@jest/globals';
 import { BullModule, Processor, WorkerHost } from '@nestjs/bullmq';
-import { type DynamicModule, Injectable, type OnApplicationShutdown } from '@nestjs/common';
+import { type DynamicModule, Injectable, Logger, type OnApplicationShutdown } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
-import { Queue } from 'bullmq';
+import { Queue, Worker } from 'bullmq';
 import { Locked, LockModule, LockService, type ShutdownOptions } from 'nestjs-locked';
 import { timeoutForRounds, rounds } from '../../support/rounds.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
@@ -179,5 +180,32 @@ describe('a BullMQ worker during the wait for running calls', () => {
     // A worker that stayed open would keep the process alive, and would keep renewing the lock of its job.
     await closed;
     expect(events).toEqual(['database closes']);
+  });
+});
+
+// Imitates a future version by taking one member away from the installed packages during the startup.
+describe('a missing member of BullMQ', () => {
+  @Processor('refunds')
+  class RefundWorker extends SettlementWorker {}
+
+  it.each([
+    ['Worker', 'whenCurrentJobsFinished', Worker.prototype],
+    ['WorkerHost', 'worker', WorkerHost.prototype],
+  ])('causes one warning at startup: %s.%s', async (type, member, prototype) => {
+    const warn = jest.spyOn(Logger.prototype, 'warn').mockImplementation(() => undefined);
+    const descriptor = Object.getOwnPropertyDescriptor(prototype, member)!;
+    Reflect.deleteProperty(prototype, member);
+    const app = await boot({
+      imports: [
+        BullModule.forRoot({ connection: { url: server.url } }),
+        BullModule.registerQueue({ name: QUEUE }, { name: 'refunds' }),
+      ],
+      providers: [Settlement, SettlementWorker, RefundWorker],
+    }).finally(() => Object.defineProperty(prototype, member, descriptor));
+    await Promise.all([SettlementWorker, RefundWorker].map((host) => app.get(host).worker.waitUntilReady()));
+    await app.close();
+    const warnings = warn.mock.calls.flat();
+    warn.mockRestore();
+    expect(warnings).toEqual([expect.stringContaining(`\`${type}.${member}\``)]);
   });
 });
