@@ -33,6 +33,8 @@ export class HeldLease extends BaseLease {
   observedCall: ObservedCall | undefined = undefined;
   /** Called by {@link revokeGracefully}. Unlike a listener on `signal`, it does not count as a use of the signal. */
   onRevoked: ((error: LockLostError) => void) | undefined;
+  /** If a shutdown revokes the lease, the key stays locked until this function has settled. It must not reject. */
+  beforeShutdownRelease: (() => Promise<void>) | undefined;
   #controller: AbortController | undefined;
   #isSignalUsed = false;
   /** Set by {@link revokeGracefully}. */
@@ -142,7 +144,8 @@ export class HeldLease extends BaseLease {
   /** Ends the lease as lost although the hold is still valid, for example after `maxHold`. */
   revoke(reason: LostReason): void {
     this.#markLost(reason);
-    void this.#endLostTurn();
+    const preparing = reason === 'shutdown' ? this.beforeShutdownRelease?.() : undefined;
+    void (preparing ? preparing.then(() => this.#endLostTurn()) : this.#endLostTurn());
   }
 
   /**

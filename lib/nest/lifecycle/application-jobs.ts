@@ -66,7 +66,7 @@ export class ApplicationJobs implements OnModuleInit, OnApplicationBootstrap {
     for (const job of this.#jobs.splice(0)) {
       if (timers.isUnreadable(job.timer)) this.#warnUnreadable(job);
       else if (job.timer.kind === 'cron') this.#followCronJob(job, timers);
-      else if (timers.hasInterval(job.timer)) this.#catchUp(job);
+      else if (timers.hasInterval(job.timer)) this.#logFailure(this.#catchUp(job));
     }
   }
 
@@ -143,7 +143,7 @@ export class ApplicationJobs implements OnModuleInit, OnApplicationBootstrap {
       onNewSchedule(cronJob, () => {
         entry.cronJobs.set(timer.options, cronJob);
         if (hasStarted) this.#logFailure(getMethodJob(locker, key, rule, timer).syncSchedule());
-        else this.#catchUp(job);
+        else this.#logFailure(this.#catchUp(job));
         hasStarted = true;
       });
     });
@@ -155,8 +155,10 @@ export class ApplicationJobs implements OnModuleInit, OnApplicationBootstrap {
     );
   }
 
-  #catchUp({ rule, call }: MethodJob): void {
-    this.#logFailure(call((job, body) => job.catchUp(rule.catchUpMs, ignoreCommittedTick(body))));
+  /** Calls the method only for a tick to run, because its other decorators, such as a cron monitor, see every call. */
+  async #catchUp({ instance, rule, timer, locker, call }: MethodJob): Promise<void> {
+    const job = getMethodJob(locker, rule.getKey(instance), rule, timer);
+    await job.catchUpThrough(rule.catchUpMs, (runTick) => call((_job, body) => runTick(ignoreCommittedTick(body))));
   }
 
   #logFailure(work: Promise<void>): void {

@@ -117,18 +117,26 @@ export class Job {
    * @throws the same errors as {@link ring}; LockOptionsError if the backend does not support marks
    */
   async catchUp(withinMs: number, work: JobWork): Promise<void> {
+    await this.catchUpThrough(withinMs, (runTick) => runTick(work));
+  }
+
+  /** @internal Like {@link catchUp}, but calls `trigger` for each tick to run, which supplies the work and its context. */
+  async catchUpThrough(
+    withinMs: number,
+    trigger: (runTick: (work: JobWork) => Promise<void>) => Promise<void>,
+  ): Promise<void> {
     const calledAt = this.context.clock.wall();
     const snapshot = await this.#readOrCreateRecord(calledAt);
     if (!snapshot) return;
     const { record, now } = snapshot;
-    const pending = this.#getTicksLostToSkew(now).map((tick) => this.#runner.enqueue(tick, work));
+    const ticks = this.#getTicksLostToSkew(now);
     const movedTick = findMovedTick(snapshot, this.schedule, calledAt);
     const tick = findTickToCatchUp(snapshot, this.schedule, movedTick);
     const isUnsettled = tick !== undefined && tick > (record.settled ?? -Infinity);
-    if (isUnsettled && (now - tick <= withinMs || record.run?.tick === tick))
-      pending.push(this.#runner.enqueue(tick, work));
+    if (isUnsettled && (now - tick <= withinMs || record.run?.tick === tick)) ticks.push(tick);
     try {
-      await Promise.all(pending);
+      if (this.signal.aborted) return;
+      await Promise.all(ticks.map((each) => trigger((work) => this.#runner.enqueue(each, work))));
     } finally {
       await this.#corrector.correct(snapshot, movedTick);
     }

@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Lease } from '../../lease/lease.js';
 
 /** The callback of a scheduled job. It runs while the job's lock is held. */
@@ -7,6 +8,8 @@ export type JobWork = (lease: Lease) => unknown;
 interface PendingTick {
   readonly tick: number;
   readonly work: JobWork;
+  /** Runs a callback in the async context of the call that triggered the tick. */
+  readonly runInContext: <T>(callback: () => T) => T;
   readonly settled: Promise<void>;
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
@@ -31,7 +34,7 @@ export class PendingTicks {
       resolve = onResolve;
       reject = onReject;
     });
-    this.#ticks.push({ tick, work, settled, resolve, reject });
+    this.#ticks.push({ tick, work, runInContext: AsyncLocalStorage.snapshot(), settled, resolve, reject });
     this.#ticks.sort((a, b) => a.tick - b.tick);
     return settled;
   }
@@ -42,7 +45,7 @@ export class PendingTicks {
   }
 
   /** Returns the newest tick that is due at `now`. Older pending ticks are merged into its run. */
-  newestDue(now: number): Pick<PendingTick, 'tick' | 'work'> | undefined {
+  newestDue(now: number): Pick<PendingTick, 'tick' | 'work' | 'runInContext'> | undefined {
     return this.#ticks.findLast((pending) => pending.tick <= now);
   }
 

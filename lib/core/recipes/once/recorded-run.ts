@@ -3,7 +3,7 @@
 import { LockLostError } from '../../contract/errors.js';
 import type { HeldLease } from '../../lease/held-lease.js';
 import type { CallbackResult } from './job-callback.js';
-import type { JobRecord } from './job-record.js';
+import { type JobRecord, serializeJobRecord } from './job-record.js';
 import type { JobRuntime } from './job-runtime.js';
 import { decideRunEnd, type RunEnd, type RunKind } from './run-end.js';
 import { isTickCommitted } from './tick-fence.js';
@@ -45,6 +45,7 @@ export async function executeRun(
   const { clock } = lease.context;
   let result: CallbackResult = {};
   let end: RunEnd = 'interrupted';
+  const ownTexts = refundAtShutdown(records, lease, run);
   try {
     const startedAt = clock.mono();
     // While the start was being written, the job may have been stopped, or the lease may have expired.
@@ -63,8 +64,10 @@ export async function executeRun(
       if (run.interruptedRecord) await records.replaceWithRetry(run.text, run.interruptedRecord, label);
       result.failure ??= { error: stopSignal?.aborted ? stopSignal.reason : createLostError(lease) };
     } else if (end !== 'unfinished') {
+      lease.beforeShutdownRelease = undefined;
       const record = run.getSettledRecord(run.since + Math.round(clock.mono() - startedAt), end);
-      const isRecorded = await records.replaceWithRetry(run.text, record, label, run.keepMs);
+      let isRecorded = false;
+      for (const text of ownTexts) isRecorded ||= await records.replaceWithRetry(text, record, label, run.keepMs);
       if (!isRecorded) result.failure ??= { error: createLostError(lease, { completed: true, result: result.value }) };
     }
     return { ...result, end };
@@ -76,6 +79,24 @@ export async function executeRun(
     // An unfinished scheduled run has lost its lease, so it has nothing to release.
     else if (end !== 'unfinished' || run.kind === 'once') await lease[Symbol.asyncDispose]();
   }
+}
+
+/**
+ * Takes back the attempt of a scheduled run that outlasts `shutdown.drain`, before the next holder can count it. The
+ * callback may still finish afterwards, and can then settle its tick unless another attempt has started.
+ *
+ * @returns the texts that the record can have during this run, oldest first. A refund adds its text
+ */
+function refundAtShutdown(records: JobRuntime['records'], lease: HeldLease, run: RecordedRun): ReadonlySet<string> {
+  const { kind, text, interruptedRecord } = run;
+  const ownTexts = new Set([text]);
+  if (kind !== 'scheduled' || !interruptedRecord) return ownTexts;
+  lease.beforeShutdownRelease = async () => {
+    ownTexts.add(serializeJobRecord(interruptedRecord));
+    // No retries, because the time for the shutdown is used up.
+    await records.replace(text, interruptedRecord).catch((error: unknown) => lease.reportError(error));
+  };
+  return ownTexts;
 }
 
 /** If this process has not noticed a loss, a changed record shows that another holder has taken the lock. */

@@ -5,7 +5,7 @@
  * 1. reads the record, and skips the tick if it is settled (a run for it or for a newer tick has ended);
  * 2. waits until the tick is due on the backend's clock, acquires the lock, and reads the record again;
  * 3. records the start of a run for its newest due tick, which also covers all older ones;
- * 4. runs the callback, records the tick as settled, and releases the lock.
+ * 4. runs the callback in the async context of that tick, records the tick as settled, and releases the lock.
  *
  * Invariants:
  * - Every record write is a compare-and-set, so a holder that lost its lease cannot overwrite a newer attempt.
@@ -45,10 +45,12 @@ export class TickRunner {
   /** Resolves when any process has settled the tick, or when the job is stopped. */
   enqueue(tick: number, work: JobWork): Promise<void> {
     if (this.job.stopSignal.aborted) return Promise.resolve();
-    const settled = this.#pendingTicks.add(tick, work);
     // The job must not inherit the locks of the code that triggered it.
-    if (!this.#isProcessing) void detached(() => this.#processPendingTicks());
-    return settled;
+    return detached(() => {
+      const settled = this.#pendingTicks.add(tick, work);
+      if (!this.#isProcessing) void this.#processPendingTicks();
+      return settled;
+    });
   }
 
   async #processPendingTicks(): Promise<void> {
@@ -85,12 +87,14 @@ export class TickRunner {
     } else if (aheadMs > 0) {
       await this.job.retryLoop.pause(aheadMs);
     } else {
-      const lease = await this.job.retryLoop.acquire(this.job.definition.candidacy);
-      if (lease) await this.#runDueTick(lease);
+      // The spans of the lock belong to the trace of the tick that is about to run.
+      await this.#pendingTicks.newestDue(snapshot.now)?.runInContext(() => this.#runDueTick());
     }
   }
 
-  async #runDueTick(lease: HeldLease): Promise<void> {
+  async #runDueTick(): Promise<void> {
+    const lease = await this.job.retryLoop.acquire(this.job.definition.candidacy);
+    if (!lease) return;
     const run = await releaseUnlessStarted(lease, () => this.#recordStart(lease));
     if (!run) return;
     const { end, failure } = await executeRun(this.job, lease, run);
@@ -110,7 +114,7 @@ export class TickRunner {
     const due = snapshot && this.#pendingTicks.newestDue(snapshot.now);
     if (!due || due.tick <= (snapshot.record.settled ?? -Infinity)) return undefined;
     const { record, now: since } = snapshot;
-    const { tick, work } = due;
+    const { tick, work, runInContext } = due;
     if (record.run && record.run.attempt >= MAX_ATTEMPTS) {
       // Gives up only the tick of the unfinished run. A newer tick starts again with its first attempt.
       await this.#giveUp(snapshot, record.run.tick ?? tick, record.run.since);
@@ -131,7 +135,7 @@ export class TickRunner {
       callback: () => {
         if (hasUnsettledRun(record)) this.#publishTick('takenOver', tick);
         reportUnrunTicks(record, tick, this.job.definition.schedule, (...event) => this.#publishTick(...event));
-        return runJobCallback(this.job, lease, tick, work);
+        return runInContext(() => runJobCallback(this.job, lease, tick, work));
       },
     };
   }
