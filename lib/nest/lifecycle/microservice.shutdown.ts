@@ -3,8 +3,6 @@ import { HttpAdapterHost, ModulesContainer } from '@nestjs/core';
 import { ApplicationLocks } from './application-locks.module.js';
 import { onRpcServer } from './rpc-servers.js';
 
-const UNLIMITED_MS = Number.MAX_SAFE_INTEGER;
-
 /**
  * Applies `shutdown.wait` while a standalone microservice closes its transport. Its `app.close()` does that before it
  * calls any hook, and a transport such as Kafka stays open for as long as one of its handlers waits for a lock.
@@ -33,7 +31,7 @@ export class MicroserviceShutdown implements OnModuleDestroy {
     const isHttpApplication = Boolean(this.http.httpAdapter);
     // A signal, and `app.close()` of an HTTP application, call the hooks first.
     if (this.#isShuttingDown || isHttpApplication) return await close();
-    for (const [locker, waitMs] of this.locks.shutdownWaits) locker.quiesce(waitMs);
+    this.locks.shutdown.limitWaits();
     try {
       return await close();
     } finally {
@@ -41,9 +39,9 @@ export class MicroserviceShutdown implements OnModuleDestroy {
     }
   }
 
-  /** The application may have closed only its transport, and keep running. If not, LockShutdown sets the limit again. */
+  /** The application may have closed only its transport, and keep running. If not, the shutdown sets the limit again. */
   #liftLimit(): void {
-    if (!this.#isShuttingDown) for (const locker of this.locks.shutdownWaits.keys()) locker.quiesce(UNLIMITED_MS);
+    if (!this.#isShuttingDown) this.locks.shutdown.liftWaitLimit();
   }
 }
 

@@ -53,7 +53,7 @@ function addProviders(definition: DynamicModule, extras: LockModuleExtras & Lock
       application: ApplicationLocks,
       modules: ModulesContainer,
       options: LockModuleOptions,
-    ) => new LockShutdown(lockersByName, application, modules, options.shutdown),
+    ) => new LockShutdown(lockersByName, application.shutdown, modules, options.shutdown),
     inject: [LOCKERS, ApplicationLocks, ModulesContainer, MODULE_OPTIONS_TOKEN],
   };
   // Registered globally, because a handler without a lock decorator can call a service that throws a lock error.

@@ -1,4 +1,3 @@
-import { ModulesContainer } from '@nestjs/core';
 import fc from 'fast-check';
 import { memory } from '../../../lib/backends/memory/index.js';
 import { redis, redisQuorum } from '../../../lib/backends/redis/index.js';
@@ -7,7 +6,7 @@ import { zookeeper } from '../../../lib/backends/zookeeper/index.js';
 import { loadBackend } from '../../../lib/backends/backend.loader.js';
 import { Locker, LockOptionsError } from '../../../lib/core/index.js';
 import { openLockers } from '../../../lib/nest/module/open-lockers.js';
-import { LockShutdown } from '../../../lib/nest/lifecycle/lock.shutdown.js';
+import { ShutdownBudget } from '../../../lib/nest/lifecycle/shutdown.budget.js';
 import { propertyRuns } from '../../support/rounds.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
 
@@ -97,16 +96,7 @@ const ENTRY_POINTS: Readonly<Record<string, readonly [names: readonly string[], 
       [...LOCK_OPTIONS, 'backend', 'backends', 'quota', 'shutdown'],
       (options) => openLockers(Object(options) as never, ['default']),
     ],
-    "the module's shutdown": [
-      ['wait', 'drain'],
-      (options) =>
-        new LockShutdown(
-          new Map(),
-          { drain: () => undefined, drainTimeouts: new Map(), shutdownWaits: new Map() },
-          new ModulesContainer(),
-          Object(options) as never,
-        ),
-    ],
+    "the module's shutdown": [['wait', 'drain'], (options) => new ShutdownBudget(Object(options) as never)],
     'memory()': [['singleProcess', 'clock'], (options) => memory(options as never)],
     'sqlite()': [['file', 'table', 'synchronous'], (options) => sqlite(options as never)],
     'typeorm()': [TYPEORM_OPTIONS, (options) => typeorm(options as never)],

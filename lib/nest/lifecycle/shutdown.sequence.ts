@@ -1,0 +1,136 @@
+/*
+ * The steps of an application's shutdown, in order. NestJS calls each hook on BackgroundTasksModule first and on
+ * ApplicationLocksModule last (see `module-order.ts`), whatever the order of the application's imports.
+ *
+ * | step               | hook                      | module                 | waits for at most                     |
+ * | ------------------ | ------------------------- | ---------------------- | ------------------------------------- |
+ * | stopJobsAndLeaders | onModuleDestroy           | BackgroundTasksModule  |                                       |
+ * | limitWaits         | beforeApplicationShutdown | BackgroundTasksModule  |                                       |
+ * | finishEvents       | onApplicationShutdown     | BackgroundTasksModule  | a `shutdown.drain` of its own         |
+ * | finishRunningCalls | onApplicationShutdown     | BackgroundTasksModule  | `shutdown.drain`, from the budget     |
+ * | beginClosing       | onApplicationShutdown     | each LockModule        | the rest, with borrowed connections   |
+ * | finishClosing      | onApplicationShutdown     | ApplicationLocksModule | the rest, with connections of its own |
+ *
+ * NestJS closes the servers and transports between `limitWaits` and `finishEvents`. To close, a Locker waits for its
+ * holders, its unanswered requests, the releases of claims, and its background work.
+ */
+
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { setImmediate } from 'node:timers/promises';
+import { Logger } from '@nestjs/common';
+import type { DiscoveryService } from '@nestjs/core';
+import { lockChannels, type TroubleEvent } from '../../core/diagnostics/channel.js';
+import { getProbe } from '../../core/locker-probe.js';
+import type { Locker } from '../../core/locker.js';
+import { withTimeout } from '../../core/util/watchdog.js';
+import { getBacklog } from '../messages/backlog.js';
+import { getMessageLog } from '../messages/message.log.js';
+import { closeBullWorkers } from './bullmq-workers.js';
+import { keepCqrsSubscriptions } from './cqrs-subscriptions.js';
+import type { ShutdownBudget } from './shutdown.budget.js';
+
+export class ShutdownSequence {
+  readonly #budgets = new Map<Locker, ShutdownBudget>();
+  /** For each Locker that stays open while other modules shut down: the timer that closes it if they take too long. */
+  readonly #closeTimers = new Map<Locker, NodeJS.Timeout>();
+  #unsubscribeCqrs: (() => Promise<void>) | undefined;
+
+  constructor(private readonly discovery: DiscoveryService) {}
+
+  add(locker: Locker, budget: ShutdownBudget): void {
+    this.#budgets.set(locker, budget);
+  }
+
+  stopJobsAndLeaders(lockers: Iterable<Locker>): void {
+    this.#unsubscribeCqrs = keepCqrsSubscriptions(this.discovery);
+    for (const locker of lockers) locker.stepDown();
+  }
+
+  /** Precedes the hooks of other modules, because they may await a waiting caller, as `@nestjs/schedule` does. */
+  limitWaits(): void {
+    for (const [locker, { waitMs }] of this.#budgets) locker.quiesce(waitMs);
+  }
+
+  /** Undoes {@link limitWaits} for an application that keeps running. */
+  liftWaitLimit(): void {
+    for (const locker of this.#budgets.keys()) locker.quiesce(Number.MAX_SAFE_INTEGER);
+  }
+
+  /** Lets the waiting events be handled, and drops the rest. */
+  async finishEvents(): Promise<void> {
+    const dropped = await this.#forEachLocker((locker, { drainMs }) => getBacklog(locker).drain(drainMs));
+    // A dropped event is counted when its error has passed through the interceptors.
+    if (dropped.includes(true)) await setImmediate();
+    this.#flushMessageLogs();
+  }
+
+  /** Precedes the hooks of other modules, so that calls and BullMQ jobs still have their database connections. */
+  async finishRunningCalls(): Promise<void> {
+    const jobs = closeBullWorkers(this.discovery);
+    await this.#forEachLocker(async (locker, budget) => {
+      const ms = budget.remainingMs;
+      budget.start();
+      await Promise.all([getProbe(locker).calls.finishRunning(ms), withTimeout(jobs, ms, { keepAlive: true })]);
+      budget.pause();
+    });
+    await this.#unsubscribeCqrs?.();
+  }
+
+  /**
+   * Closes those of the Lockers that use the application's connections, because the application may close them next.
+   * The others stay open for the remaining modules, for at most `shutdown.drain`.
+   */
+  async beginClosing(lockers: ReadonlySet<Locker>): Promise<void> {
+    await this.#forEachLocker(async (locker, budget) => {
+      if (!lockers.has(locker) || this.#closeTimers.has(locker)) return;
+      budget.start();
+      const close = (): Promise<void> => closeLocker(locker, budget.remainingMs);
+      if (locker.backend.ownsConnections) {
+        const timer = setTimeout(() => void close(), budget.drainMs);
+        this.#closeTimers.set(locker, timer);
+      } else {
+        await close();
+      }
+    });
+  }
+
+  async finishClosing(): Promise<void> {
+    await this.#forEachLocker(async (locker, budget) => {
+      if (!this.#closeTimers.has(locker)) return;
+      clearTimeout(this.#closeTimers.get(locker));
+      await closeLocker(locker, budget.remainingMs);
+    });
+    // Closing drops the events that were late for the backlog, for example because of a slow guard.
+    await setImmediate();
+    this.#flushMessageLogs();
+  }
+
+  #forEachLocker<T>(step: (locker: Locker, budget: ShutdownBudget) => Promise<T>): Promise<T[]> {
+    return Promise.all([...this.#budgets].map(([locker, budget]) => step(locker, budget)));
+  }
+
+  #flushMessageLogs(): void {
+    for (const locker of this.#budgets.keys()) getMessageLog(locker).flush();
+  }
+}
+
+/** Logs a failure instead of throwing, so that the rest of the application still shuts down. */
+async function closeLocker(locker: Locker, drainMs: number): Promise<void> {
+  const logger = new Logger('nestjs-locked');
+  const onTrouble = (event: unknown): void => {
+    const { locker: id, error } = event as TroubleEvent;
+    if (id !== locker.id) return;
+    unsubscribe(lockChannels.trouble.name, onTrouble);
+    logger.warn(
+      `A lock may stay held until its lease expires, because the backend failed during shutdown. If it uses a connection of the application, close that connection after LockModule. ${String(error)}`,
+    );
+  };
+  if (locker.counts().held > 0) subscribe(lockChannels.trouble.name, onTrouble);
+  try {
+    await locker.close({ drain: drainMs });
+  } catch (error) {
+    logger.error(error);
+  } finally {
+    unsubscribe(lockChannels.trouble.name, onTrouble);
+  }
+}
