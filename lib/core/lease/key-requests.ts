@@ -56,8 +56,17 @@ export class KeyRequests {
     return true;
   }
 
-  /** Returns the error for a wait that began at `since` and has run out: an outage, or the result of `createTimeout`. */
-  explainExpiry<E extends Error>(since: number, now: number, createTimeout: () => E): E | LockBackendError {
+  /**
+   * Returns the error for a wait that began at `since` and has run out: an outage, or the result of `createTimeout`.
+   *
+   * @param wasSeenBusy whether the caller knows from an earlier local queue that the key was busy during its wait
+   */
+  explainExpiry<E extends Error>(
+    since: number,
+    now: number,
+    createTimeout: () => E,
+    wasSeenBusy = false,
+  ): E | LockBackendError {
     if (this.#unansweredSince === Infinity) return createTimeout();
     const { outages, backend } = this.context;
     const wasSeenHeld = this.#lastSeenAt >= since;
@@ -73,7 +82,7 @@ export class KeyRequests {
       });
     }
     const timeout = createTimeout();
-    if (!wasSeenHeld) unansweredTimeouts.add(timeout);
+    if (!wasSeenHeld && !wasSeenBusy) unansweredTimeouts.add(timeout);
     return timeout;
   }
 }

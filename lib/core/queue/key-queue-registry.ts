@@ -1,4 +1,4 @@
-import { type LockError, LockQuotaError } from '../contract/errors.js';
+import { type LockError, LockQuotaError, type LockTimeoutError } from '../contract/errors.js';
 import type { Settings } from '../contract/options.js';
 import { DEFAULT_SETTINGS } from '../contract/prepare.js';
 import { createSharedUnsupportedError } from '../contract/usage-errors.js';
@@ -67,12 +67,17 @@ export class KeyQueueRegistry {
   }
 
   /** Returns the error for a wait that ran out behind the call with these keys and this signal: an outage, or `timeout`. */
-  explainExpiry(storeKeys: readonly string[], call: CallIdentity, waitedMs: number, timeout: LockError): LockError {
+  explainExpiry(
+    storeKeys: readonly string[],
+    call: CallIdentity,
+    timeout: LockTimeoutError,
+    wasSeenBusy: boolean,
+  ): LockError {
     const now = this.context.clock.mono();
     const awaited = this.#findAwaited(storeKeys, call);
     // A call that waits for none of its keys may be releasing some of them before it tries again.
     for (const { requests } of awaited.length > 0 ? awaited : this.#find(storeKeys, call)) {
-      const error = requests.explainExpiry(now - waitedMs, now, () => timeout);
+      const error = requests.explainExpiry(now - timeout.waitedMs, now, () => timeout, wasSeenBusy);
       if (error !== timeout) return error;
     }
     return timeout;

@@ -61,8 +61,12 @@ class Entry implements FifoEntry<Entry> {
 class EventQueue extends Fifo<Entry> {
   /** Why the latest attempt failed, if the reason was not a busy lock. */
   failure: unknown;
-  /** When the wait of an event last ended with the lock busy. The Locker forgets this once that event has left. */
+  /** When an event last found the lock busy, or took it. The Locker forgets this once that event has left. */
   busyAt = -Infinity;
+
+  wasBusyFor({ since }: Entry): boolean {
+    return this.busyAt >= since;
+  }
 }
 
 const backlogs = new WeakMap<Locker, Backlog>();
@@ -175,10 +179,9 @@ class Backlog {
     if (queue.failure !== undefined && !queues.waitsForBusyKey(attempt.storeKeys, firstCall))
       throw this.#reportCall(attempt, queue.failure as Error, waitedMs);
     // The first event may still be waiting for a reply.
-    const createTimeout = (): LockError => new LockTimeoutError(waitedMs, this.#errorContext(attempt));
-    const error = queues.explainExpiry(attempt.storeKeys, firstCall, waitedMs, createTimeout());
-    const wasSeenBusy = isUnansweredTimeout(error) && queue.busyAt >= entry.since;
-    throw this.#refuse(attempt, wasSeenBusy ? createTimeout() : error, waitedMs);
+    const timeout = new LockTimeoutError(waitedMs, this.#errorContext(attempt));
+    const error = queues.explainExpiry(attempt.storeKeys, firstCall, timeout, queue.wasBusyFor(entry));
+    throw this.#refuse(attempt, error, waitedMs);
   }
 
   async #acquireWithRetry(attempt: LockAttempt, wait: Wait, onStart: () => void): Promise<unknown> {
@@ -190,17 +193,20 @@ class Backlog {
       try {
         return await attempt.run(settings, () => {
           queue.failure = undefined;
+          queue.busyAt = systemClock.mono();
           onStart();
         });
       } catch (error) {
         // An entry leaves the queue when its handler starts, so a later error belongs to the handler.
         if (!entry.isQueued || !this.#canRetry(entry, error)) throw error;
-        // An attempt waits for at most a day, so it can time out before the deadline.
-        const isTimeout = error instanceof LockTimeoutError && !isUnansweredTimeout(error);
+        const now = systemClock.mono();
+        if (error instanceof LockTimeoutError && !isUnansweredTimeout(error))
+          queue.busyAt = Math.max(queue.busyAt, Math.min(now, deadline));
+        // An event that becomes the first just before its deadline gets no reply of its own.
+        const isTimeout = error instanceof LockTimeoutError && queue.wasBusyFor(entry);
         if (!isTimeout && retry === 0) getMessageLog(this.locker).add(attempt.handler, 'delayed', error);
         queue.failure = isTimeout ? undefined : error;
-        const now = systemClock.mono();
-        if (isTimeout) queue.busyAt = Math.min(now, deadline);
+        // An attempt waits for at most a day, so it can time out before the deadline.
         if (now >= deadline)
           throw isTimeout ? new LockTimeoutError(now - entry.since, this.#errorContext(attempt)) : error;
         const delayMs = jittered(exponentialDelay(retry, FIRST_RETRY_MS, MAX_RETRY_MS));
