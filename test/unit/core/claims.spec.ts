@@ -6,6 +6,8 @@ import type { Claim } from '../../../lib/core/recipes/claims/claim.js';
 import { parseFencingToken } from '../../../lib/fencing/index.js';
 import { MarkLocks } from '../../../lib/nest/nestjs-locks/mark-locks.js';
 import { FakeClock, provideFakeLocks } from '../../../lib/testing/index.js';
+import { delayReply, delayRequest, type Fault, type Operation } from './support/faulty-backend.js';
+import { Fixture, watch } from './support/fixture.js';
 
 // test/faults/claims has the rules that every backend must follow.
 
@@ -300,5 +302,27 @@ describe('a claim and a lease', () => {
     await locker.getClaims(['doc', 'old', 'doc', ...Array.from({ length: 999 }, (_, i) => String(i))]);
     for (const key of ['old', 'doc']) await locker.using(key, () => undefined);
     expect(warnings).toEqual([WARNING]);
+  });
+});
+
+describe('a claim whose requests take longer than its `ttl`', () => {
+  async function claimWith(operation: Operation, fault: Fault) {
+    const fixture = new Fixture();
+    fixture.backend.next[operation] = [fault];
+    const call = watch(fixture.locker.claim('doc', { owner: 'ann', ttl: '1s' }));
+    await fixture.settle();
+    await fixture.clock.advance(1_500);
+    await fixture.settle();
+    return call;
+  }
+
+  it.each(['readMark', 'replaceMark', 'inspect'] as const)('fails if it expires during %s', async (operation) => {
+    const { error } = await claimWith(operation, delayReply(1_500));
+    expect(error).toMatchObject({ code: 'LOCK_BACKEND', transient: true });
+    expect(String(error)).toContain('`ttl`');
+  });
+
+  it('succeeds if the time passed before the backend read its clock', async () => {
+    expect((await claimWith('readMark', delayRequest(1_500))).value).toMatchObject({ claimed: true });
   });
 });

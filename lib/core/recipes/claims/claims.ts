@@ -13,7 +13,7 @@ import { sleep } from '../../util/retry.js';
 import { ClaimDecider } from './claim.decider.js';
 import type { Claim, ClaimOptions, ConditionalClaimResult, ReleaseClaimOptions } from './claim.js';
 import { encodeOwner, parseIfToken, toClaim, toClaimKey } from './claim.record.js';
-import { GrantStore } from './grant-store.js';
+import { type Decision, type Grant, type GrantSnapshot, GrantStore } from './grant-store.js';
 import { KeyOverlapCheck } from './key-overlap.check.js';
 import { RequestLimiter } from './request-limiter.js';
 
@@ -21,12 +21,21 @@ import { RequestLimiter } from './request-limiter.js';
 const TTL_BOUNDS = { min: 1_000, max: 365 * 24 * 60 * 60 * 1000 };
 const READ_CONCURRENCY = 16;
 
+interface Update<T> {
+  /** `undefined` if other calls kept changing the claim. */
+  readonly result: T | undefined;
+  /** Compares the grant with the latest time that the backend's clock can show now. */
+  readonly mayHaveExpired: (grant: Grant) => boolean;
+}
+
 /** Implements the claim methods of a Locker. */
 export class Claims {
   readonly overlap: KeyOverlapCheck;
   readonly #grants: GrantStore;
-  /** Has a limiter of its own, so that list pages do not delay renewals. */
-  readonly #listedGrants: GrantStore;
+  /** A change keeps its slot from its read to its write, because the `ttl` counts from the read. */
+  readonly #limiter: RequestLimiter;
+  /** A separate limiter, so that list pages do not delay renewals. */
+  readonly #listLimiter: RequestLimiter;
   readonly #backend: string;
   readonly #releases = new Set<Promise<unknown>>();
 
@@ -35,11 +44,14 @@ export class Claims {
     private readonly clock: Clock,
     private readonly defaults: Settings,
   ) {
-    const limiter = new RequestLimiter(client, clock);
-    this.overlap = new KeyOverlapCheck((key) => limiter.run(key, () => client.inspect(key)));
+    this.#limiter = new RequestLimiter(client, clock);
+    this.#listLimiter = new RequestLimiter(client, clock);
+    this.overlap = new KeyOverlapCheck((key) => this.#limiter.run(key, () => client.inspect(key)));
     this.#backend = client.backend.name;
-    this.#grants = createGrantStore(client, limiter);
-    this.#listedGrants = createGrantStore(client, new RequestLimiter(client, clock));
+    this.#grants = new GrantStore({
+      read: (key) => client.readMark(key),
+      replace: (...change) => client.replaceMark(...change),
+    });
   }
 
   async claim(key: string, options: ClaimOptions): Promise<ConditionalClaimResult> {
@@ -54,10 +66,11 @@ export class Claims {
     const { fullKey, claimKey } = this.#useKey(key, { namespace });
     warnAboutMissingValues(key);
 
-    const update = this.#grants.update(claimKey, (...state) => decider.decide(...state));
-    const [outcome] = await Promise.all([update, this.overlap.checkBackend(fullKey)]);
+    const update = this.#update(claimKey, (...state) => decider.decide(...state));
+    const [{ result: outcome, mayHaveExpired }] = await Promise.all([update, this.overlap.checkBackend(fullKey)]);
     if (!outcome) throw this.#createContentionError(fullKey);
     if (!outcome.grant) return { claimed: false };
+    if (outcome.claimed && mayHaveExpired(outcome.grant)) await this.#assertUnexpired(fullKey, outcome.grant);
     const claim = toClaim(key, claimKey, this.#backend, outcome.grant);
     if (outcome.claimed) return { claimed: true, claim };
     return { claimed: false, owner: claim.owner, expiresAt: claim.expiresAt };
@@ -66,22 +79,23 @@ export class Claims {
   async release(key: string, owner: string, options: ReleaseClaimOptions): Promise<boolean> {
     assertKnownOptions(options, ['ifToken', 'namespace']);
     const { fullKey, claimKey } = this.#useKey(key, { namespace: options.namespace });
-    const release = this.#grants.release(claimKey, encodeOwner(owner), parseIfToken(options));
+    const [storedOwner, ifToken] = [encodeOwner(owner), parseIfToken(options)];
+    const release = this.#limiter.run(claimKey, () => this.#grants.release(claimKey, storedOwner, ifToken));
     this.#releases.add(release);
     const wasHeld = await release.finally(() => this.#releases.delete(release));
     if (wasHeld === undefined) throw this.#createContentionError(fullKey);
     return wasHeld;
   }
 
-  async get(key: string, scope: KeyScope, grants = this.#grants): Promise<Claim | undefined> {
+  async get(key: string, scope: KeyScope, limiter = this.#limiter): Promise<Claim | undefined> {
     const { claimKey } = this.#useKey(key, scope);
-    const { active } = await grants.read(claimKey);
+    const { active } = await limiter.run(claimKey, () => this.#grants.read(claimKey));
     return active && toClaim(key, claimKey, this.#backend, active);
   }
 
   async getMany(keys: readonly string[], scope: KeyScope): Promise<(Claim | undefined)[]> {
     if (!Array.isArray(keys)) throw new LockUsageError('getClaims() needs an array of keys. For one, use getClaim().');
-    return await mapConcurrently(keys, READ_CONCURRENCY, (key: string) => this.get(key, scope, this.#listedGrants));
+    return await mapConcurrently(keys, READ_CONCURRENCY, (key: string) => this.get(key, scope, this.#listLimiter));
   }
 
   /**
@@ -102,6 +116,30 @@ export class Claims {
     ended.abort();
   }
 
+  #update<T>(
+    claimKey: string,
+    decide: (snapshot: GrantSnapshot, changeCount: number) => Decision<T>,
+  ): Promise<Update<T>> {
+    return this.#limiter.run(claimKey, async () => {
+      const startedAt = this.clock.mono();
+      let backendTime = 0;
+      const result = await this.#grants.update(claimKey, (snapshot, changeCount) => {
+        backendTime = snapshot.now;
+        return decide(snapshot, changeCount);
+      });
+      return { result, mayHaveExpired: ({ endsAt }) => backendTime + (this.clock.mono() - startedAt) >= endsAt };
+    });
+  }
+
+  /** Reads the backend's clock again, because a slow call may have spent its time before the `ttl` began. */
+  async #assertUnexpired(key: string, grant: Grant): Promise<void> {
+    const { mayHaveExpired } = await this.#update(toClaimKey(key), () => ({ result: undefined }));
+    if (!mayHaveExpired(grant)) return;
+    const message =
+      'The lock backend responded so slowly that the claim may already have expired. Increase `ttl`, or check the latency of the backend.';
+    throw new LockBackendError(message, { key, backend: this.#backend, outcome: 'unknown', transient: true });
+  }
+
   #useKey(key: string, scope: KeyScope): { fullKey: string; claimKey: string } {
     const fullKey = parseKey(key, scope, this.defaults);
     this.overlap.rememberClaimKey(fullKey);
@@ -112,11 +150,4 @@ export class Claims {
     const message = 'Other calls kept changing this claim, so this call gave up. Try again.';
     return new LockBackendError(message, { key, backend: this.#backend, outcome: 'unknown', transient: true });
   }
-}
-
-function createGrantStore(client: BackendClient, limiter: RequestLimiter): GrantStore {
-  return new GrantStore({
-    read: (key) => limiter.run(key, () => client.readMark(key)),
-    replace: (key, ...change) => limiter.run(key, () => client.replaceMark(key, ...change)),
-  });
 }
