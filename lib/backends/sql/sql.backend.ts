@@ -64,7 +64,7 @@ export class SqlBackend implements LockBackend {
     }
     if (request.mode === 'shared')
       return await acquireShared(request, run, this.#sharedUpdater, this.#fairnessDelay, this.#connection.timeoutMs);
-    const result = await run((table) => table.acquire(key, owner, turns, leaseMs, joinsQueue));
+    const result = await run((table) => table.acquire(key, owner, turns, leaseMs, joinsQueue), undefined, request);
     if (!isGrant(result)) return { busy: true, remainingMs: Math.max(result?.remainingMs ?? 0, 0) };
     // Use the remaining time if it is shorter than the requested lease: a retry may find a lease that started earlier.
     const deadline = deadlineOf(result.sent, Math.min(result.remainingMs, leaseMs));

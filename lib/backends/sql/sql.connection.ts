@@ -4,6 +4,7 @@ import { TIMEOUT_SHARES } from '../../core/contract/timeout-shares.js';
 import { systemClock } from '../../core/util/clock.js';
 import { withTimeout } from '../../core/util/watchdog.js';
 import { backOff } from '../../sql-common/back-off.js';
+import { getKnownOutcome } from './pool/known-outcomes.js';
 import { PurgeScheduler } from './purge-scheduler.js';
 import type { Dialect, LockTable, RunOperation, Operation } from './table/lock-table.js';
 
@@ -41,7 +42,7 @@ export class SqlConnection {
   /** Runs operations on a key, and rejects them after the next `close`. */
   untilClosed(key: string): RunOperation {
     const generation = this.#generation;
-    return (operation, timeoutMs) => this.run(operation, key, timeoutMs, generation);
+    return (operation, timeoutMs, request) => this.run(operation, key, timeoutMs, generation, request);
   }
 
   /**
@@ -54,6 +55,7 @@ export class SqlConnection {
     key?: string,
     timeoutMs = this.#retryTimeoutMs,
     generation = this.#generation,
+    request?: { readonly signal: AbortSignal },
   ): Promise<T> {
     const deadline = systemClock.mono() + timeoutMs;
     this.#lastKey = key ?? this.#lastKey;
@@ -68,12 +70,14 @@ export class SqlConnection {
         }
         return await operation(table, mayBeDone);
       } catch (cause) {
-        if (isLockError(cause)) throw cause;
+        const knownOutcome = getKnownOutcome(cause);
+        if (isLockError(cause)) throw mayBeDone || knownOutcome === 'unknown' ? withUnknownOutcome(cause) : cause;
         const { kind, outcome, message } = this.#dialect.diagnose(cause);
         // Nothing was sent if the table could not be opened.
-        mayBeDone ||= table !== undefined && outcome === 'unknown';
+        mayBeDone ||= table !== undefined && (knownOutcome ?? outcome) === 'unknown';
         const transient = kind === 'conflict' || kind === 'connection';
-        if (!transient || systemClock.mono() >= deadline) {
+        const isUnwanted = kind === 'connection' && request?.signal.aborted === true;
+        if (!transient || isUnwanted || systemClock.mono() >= deadline) {
           throw new LockBackendError(message, {
             outcome: mayBeDone ? 'unknown' : 'not-applied',
             unprepared: kind === 'unprepared',
@@ -145,4 +149,11 @@ export class SqlConnection {
     };
     return withTimeout(opening, this.#retryTimeoutMs, { onTimeout });
   }
+}
+
+/** The error of the last statement does not cover an earlier one, whose grant or queue entry the core must still abandon. */
+function withUnknownOutcome(error: Error): Error {
+  if (!(error instanceof LockBackendError) || error.outcome === 'unknown') return error;
+  const { message, transient, unprepared, key, backend, cause } = error;
+  return new LockBackendError(message, { outcome: 'unknown', transient, unprepared, key, backend, cause });
 }

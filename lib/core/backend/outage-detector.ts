@@ -30,6 +30,11 @@ interface ReplyGroup {
   oldestSentAt: number;
 }
 
+/** Whether a request was never sent, or was turned away without any effect. */
+export function isUnsent(error: unknown): boolean {
+  return error instanceof LockBackendError && error.transient && error.outcome === 'not-applied';
+}
+
 /** Follows the requests of one Locker. Each `now` is a monotonic time, and all other times are on a ResponsiveClock. */
 export class OutageDetector {
   readonly #clock: ResponsiveClock;
@@ -90,8 +95,7 @@ export class OutageDetector {
    * @param tookMs the time until its error, in monotonic ms
    */
   wasOnlyQueued(error: unknown, sentAt: number, tookMs: number, now: number): boolean {
-    const isUnsent = error instanceof LockBackendError && error.transient && error.outcome === 'not-applied';
-    return isUnsent && tookMs >= SILENCE_MS && !this.#isOverdue(sentAt, this.#clock.read(now));
+    return isUnsent(error) && tookMs >= SILENCE_MS && !this.#isOverdue(sentAt, this.#clock.read(now));
   }
 
   close(): void {

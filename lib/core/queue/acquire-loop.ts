@@ -6,6 +6,7 @@ import { type ConfirmedGrant, hasHalfLeft, isProvisional, getHoldLengthMs } from
 import { HoldMonitor, type ClockReading } from '../lease/hold-monitor.js';
 import { LazyAbort } from '../util/lazy-abort.js';
 import { KeyQueueRequest } from '../backend/key-queue-request.js';
+import { isUnsent } from '../backend/outage-detector.js';
 import { POLL_MS } from '../backend/wait-strategy.js';
 import type { Settings } from '../contract/options.js';
 import { TIMEOUT_SHARES } from '../contract/timeout-shares.js';
@@ -53,7 +54,7 @@ interface Attempt extends ClockReading {
  * - Retries reuse the owner ID, so a request whose reply was lost cannot create a second grant. The ID changes only
  *   when its grant is released or its queue entry is cancelled.
  * - A loop that ends without a hold abandons any grant, queue entry or wait marker that it may have left in the
- *   backend.
+ *   backend. If none of its requests had an effect, it sends nothing, or an overloaded backend could never recover.
  */
 export class AcquireLoop<Granted> {
   #owner: string;
@@ -64,6 +65,8 @@ export class AcquireLoop<Granted> {
   #isRegisteredAsWaiter: boolean;
   /** Whether the owner may have an entry in the backend's queue. */
   #hasQueueEntry: boolean;
+  /** Whether any request may have had an effect in the backend. */
+  #mayHaveReachedBackend: boolean;
   /** The most recent request, if any. */
   #request: KeyQueueRequest | undefined;
   #isAwaitingReply = false;
@@ -78,7 +81,7 @@ export class AcquireLoop<Granted> {
     queuedOwner?: string,
   ) {
     this.#owner = queuedOwner ?? randomUUID();
-    this.#isRegisteredAsWaiter = this.#hasQueueEntry = queuedOwner !== undefined;
+    this.#mayHaveReachedBackend = this.#isRegisteredAsWaiter = this.#hasQueueEntry = queuedOwner !== undefined;
   }
 
   /** Whether the backend has not replied to the most recent request, not even by queueing it. */
@@ -124,6 +127,7 @@ export class AcquireLoop<Granted> {
     const attempt: Attempt = { mono: now, wall: clock.wall(), settings: head.settings, wasLate };
     client.acquire((this.#request = this.#createRequest(head)), {
       resolve: (reply) => {
+        this.#mayHaveReachedBackend = true;
         let monitor: HoldMonitor | undefined;
         try {
           monitor = this.#handleReply(reply, attempt);
@@ -180,6 +184,7 @@ export class AcquireLoop<Granted> {
 
   #recordReply(now: number): void {
     this.#isAwaitingReply = false;
+    this.#mayHaveReachedBackend = true;
     this.waiters.requests.recordReply(now);
   }
 
@@ -209,6 +214,7 @@ export class AcquireLoop<Granted> {
   /** Retries after a transient error within the retry period. Otherwise fails the loop. */
   #handleError(error: unknown, triedAt: number): void {
     const { client, clock, waitStrategy } = this.context;
+    this.#mayHaveReachedBackend ||= !isUnsent(error);
     // A caller with `wait: 0` needs an answer, and the key is not known to be busy.
     if (!this.waiters.head?.triesOnce && this.waiters.requests.forgetIfOnlyQueued(error, triedAt)) {
       this.#failingSince = clock.mono();
@@ -342,7 +348,7 @@ export class AcquireLoop<Granted> {
 
   #abandon(owner = this.#owner): void {
     const request = this.#request;
-    if (request)
+    if (request && this.#mayHaveReachedBackend)
       this.listener.reportFailure(this.context.client.abandon(this.storeKey, owner, request.leaseMs, request));
   }
 }

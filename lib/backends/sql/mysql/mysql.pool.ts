@@ -3,6 +3,7 @@ import { startWatchdog } from '../../../core/util/watchdog.js';
 import type { SentAt } from '../table/lock-table.js';
 import { ConnectionMonitor } from '../pool/connection-monitor.js';
 import { CLOSE_TIMEOUT_MS } from '../pool/server.js';
+import { markAsUnsent } from '../pool/known-outcomes.js';
 import { diagnoseMysql } from '../../../sql-common/mysql.diagnosis.js';
 
 /** Matches the statements that return rows: queries and MariaDB batches. */
@@ -62,12 +63,13 @@ export class MysqlPool {
       const cancelTimeout = startWatchdog(timeoutMs, () => {
         isTimedOut = true;
         if (connection) this.#destroy(connection);
-        reject(createTimeoutError('statement', timeoutMs));
+        const error = createTimeoutError('statement', timeoutMs);
+        reject(connection ? error : markAsUnsent(error));
       });
       this.#getConnection((connectError, acquired) => {
         if (connectError) {
           cancelTimeout();
-          reject(connectError);
+          reject(markAsUnsent(connectError));
           return;
         }
         if (isTimedOut) {

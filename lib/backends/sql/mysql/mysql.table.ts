@@ -1,20 +1,22 @@
 import { systemClock } from '../../../core/util/clock.js';
 import { RowChangedError } from '../../../sql-common/diagnosis.js';
 import { ContendedKeys } from '../pool/contended-keys.js';
+import { markAsPartlyApplied } from '../pool/known-outcomes.js';
 import type { Priority } from '../pool/connection-scheduler.js';
 import { PURGE_IDLE_MS, ENTRY_END } from '../table/lock-row.js';
-import type {
-  Grant,
-  HolderColumns,
-  Listener,
-  LockTable,
-  HolderUpdate,
-  ReleaseParams,
-  ReleaseResult,
-  RowStatus,
-  SentAt,
-  RowSnapshot,
-  WaitMarker,
+import {
+  createGrant,
+  type Grant,
+  type HolderColumns,
+  type Listener,
+  type LockTable,
+  type HolderUpdate,
+  type ReleaseParams,
+  type ReleaseResult,
+  type RowStatus,
+  type SentAt,
+  type RowSnapshot,
+  type WaitMarker,
 } from '../table/lock-table.js';
 import type { MarkTable } from '../marks/mark.table.js';
 import { capMarkerForRow, MARKER_TTL_MS } from '../waiting/poll-schedule.js';
@@ -79,9 +81,12 @@ export class MysqlTable implements LockTable {
     for (let attempt = 0; attempt < MAX_ACQUIRE_ATTEMPTS; attempt++) {
       // If `take` has just failed, a caller that will not join the queue only needs to read the row.
       const skipsAcquire = attempt === 0 && isUncontended && !joinsQueue;
-      const grant = !skipsAcquire && (await this.runner.grant(this.sql.acquire, params, leaseMs));
-      if (grant) return grant;
-      const { row } = await this.runner.select('acquirer', this.sql.readStatus, { key });
+      const result = skipsAcquire ? undefined : await this.runner.update('acquirer', this.sql.acquire, params);
+      if (result && result.id > 1n) return createGrant(result.id, result.sent, turns, leaseMs);
+      const hasJoined = result?.id === 1n;
+      const { row } = await this.runner.select('acquirer', this.sql.readStatus, { key }).catch((error: unknown) => {
+        throw hasJoined ? markAsPartlyApplied(error) : error;
+      });
       if (row === undefined) await this.runner.update('acquirer', this.sql.insertFreeRow, { key });
       // Report a row that another owner holds. Otherwise retry: the key has become free, or it was already granted to
       // this owner, for example by an attempt whose reply was lost.

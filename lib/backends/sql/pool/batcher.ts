@@ -1,6 +1,7 @@
 import { systemClock } from '../../../core/util/clock.js';
 import { exponentialDelay } from '../../../core/util/retry.js';
 import type { Priority, ConnectionScheduler } from './connection-scheduler.js';
+import { getKnownOutcome } from './known-outcomes.js';
 
 /** A larger batch saves little more, and keeps its rows locked for longer. */
 const MAX_BATCH_SIZE = 64;
@@ -79,6 +80,8 @@ export class Batcher<Result> {
       this.#failures = 0;
       return results;
     } catch (error) {
+      // An outage says nothing against batches, and the backlog that follows it needs them most.
+      if (getKnownOutcome(error) === 'not-applied') throw error;
       this.#pausedUntil = systemClock.mono() + exponentialDelay(this.#failures++, FIRST_PAUSE_MS, MAX_PAUSE_MS);
       if (!this.statement.isRolledBack(error)) throw error;
       // A single key may be the cause. The callers now retry individually, so each key gets its own result or error.

@@ -3,6 +3,7 @@ import { withTimeout } from '../../../core/util/watchdog.js';
 import { diagnosePostgres } from '../../../sql-common/postgres.diagnosis.js';
 import { ConnectionMonitor } from '../pool/connection-monitor.js';
 import { CLOSE_TIMEOUT_MS } from '../pool/server.js';
+import { markAsUnsent } from '../pool/known-outcomes.js';
 import type { SentAt } from '../table/lock-table.js';
 import type { Columns, Params, Statement } from '../table/statement.js';
 
@@ -194,7 +195,7 @@ function checkOutClient(pool: PgPool): Promise<PooledClient> {
     pool.connect((error, client) => {
       client?.on('error', ignoreError);
       if (client) resolve(client);
-      else reject(error ?? new Error('The pg pool returned neither a client nor an error.'));
+      else reject(markAsUnsent(error ?? new Error('The pg pool returned neither a client nor an error.')));
     });
   });
 }

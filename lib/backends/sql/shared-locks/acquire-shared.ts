@@ -47,7 +47,7 @@ export async function acquireShared(
     return await updater.update(table, key, join, row);
   };
 
-  const result = await run(attempt);
+  const result = await run(attempt, undefined, request);
   return 'busy' in result ? result : new SharedHold(request, result, run, updater, fairnessDelay);
 }
 

@@ -13,8 +13,16 @@ export type Awaitable<T> = T | Promise<T>;
 /** `mayBeDone` is true if an earlier attempt may have been applied although its reply was lost. */
 export type Operation<T> = (table: LockTable, mayBeDone: boolean) => Awaitable<T>;
 
-/** Runs an operation on the lock table, with retries until the timeout. */
-export type RunOperation = <T>(operation: Operation<T>, timeoutMs?: number) => Promise<T>;
+/**
+ * Runs an operation on the lock table, with retries until the timeout.
+ *
+ * @param request once its signal has aborted, a connection failure is not retried
+ */
+export type RunOperation = <T>(
+  operation: Operation<T>,
+  timeoutMs?: number,
+  request?: { readonly signal: AbortSignal },
+) => Promise<T>;
 
 /** One SQL engine. */
 export interface Dialect {
