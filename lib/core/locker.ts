@@ -259,7 +259,7 @@ export class Locker {
    * A claim does not exclude `using()`, `acquire()` or `@Locked` on the same key.
    *
    * @returns the claim, or else its current owner. Even `force` is refused if another owner gets the claim during the call
-   * @throws LockBackendError if the backend fails or does not respond. The claim may have been taken
+   * @throws LockBackendError if the backend fails or does not respond within `ttl`. The claim may have been taken
    * @throws LockKeyError if the key, the owner or `ifToken` is invalid
    * @throws LockOptionsError if another option is invalid, or the backend does not support marks, such as a Redis quorum
    */
@@ -468,7 +468,7 @@ export class Locker {
    * @throws LockBackendError if the backend fails or does not respond
    */
   async ping(): Promise<void> {
-    await this.#context.client.ping();
+    await this.#context.client.ping(this.#defaults.namespace);
   }
 
   /**

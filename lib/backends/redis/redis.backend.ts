@@ -5,7 +5,7 @@ import { isLockError, LockBackendError } from '../../core/contract/errors.js';
 import { YoungMap } from '../../core/util/young-map.js';
 import { createKeyNames, type KeyNames } from './protocol/key-names.js';
 import { type AcquireArgs, LockOperations } from './protocol/lock.operations.js';
-import { runStartupChecks, PROBE_KEY } from './protocol/startup-checks.js';
+import { runStartupChecks } from './protocol/startup-checks.js';
 import { RedisConnections, type ClientSource } from './client/redis.connections.js';
 import { toBackendError } from './client/redis.errors.js';
 import { RedisHold } from './redis.hold.js';
@@ -98,8 +98,8 @@ export class RedisBackend implements LockBackend, WakeListener {
     return await this.#operations.inspect(this.#getKeyNames(key));
   }
 
-  async ping(): Promise<void> {
-    await (this.#startupChecks ??= this.#runStartupChecks());
+  async ping(namespace = ''): Promise<void> {
+    await (this.#startupChecks ??= this.#runStartupChecks(namespace));
     await this.#connections.ready();
     await this.#connections.commands.call('ping');
   }
@@ -172,7 +172,7 @@ export class RedisBackend implements LockBackend, WakeListener {
   }
 
   /** `ping()` runs these checks once, and again only if they failed. */
-  async #runStartupChecks(): Promise<void> {
+  async #runStartupChecks(namespace: string): Promise<void> {
     const { strict, onWarning } = this.#settings;
     const client = this.#connections.commands;
     try {
@@ -180,7 +180,8 @@ export class RedisBackend implements LockBackend, WakeListener {
       await runStartupChecks({
         client,
         operations: this.#operations,
-        probe: this.#getKeyNames(PROBE_KEY),
+        getKeyNames: (key) => this.#getKeyNames(key),
+        namespace,
         strict,
         onWarning,
       });

@@ -171,8 +171,8 @@ export class BackendClient {
     return this.#call('inspect', key, async () => (await this.backend.inspect?.(key)) ?? []);
   }
 
-  ping(): Promise<void> {
-    return this.#call('ping', undefined, () => this.backend.ping());
+  ping(namespace: string): Promise<void> {
+    return this.#call('ping', undefined, () => this.backend.ping(namespace));
   }
 
   async close(): Promise<void> {

@@ -97,8 +97,10 @@ export interface LockBackend {
   /**
    * Resolves when the backend replies. A backend with sessions must get the reply in the session of its holds, or first
    * notify those holds that their session has ended.
+   *
+   * @param namespace the Locker's default namespace, for a backend that checks its access to the keys
    */
-  ping(): Promise<void>;
+  ping(namespace?: string): Promise<void>;
   /**
    * Closes the resources that this backend opened, but none that the user passed in. A later operation may reopen them.
    */

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { LockBackendError } from '../../../core/contract/errors.js';
+import { toStoreKey } from '../../../core/contract/key.js';
 import type { KeyNames } from './key-names.js';
 import type { LockOperations } from './lock.operations.js';
 import type { RedisClient } from '../client/redis.client.js';
@@ -17,13 +18,14 @@ const ACL_ERRORS = {
 const MAX_CLOCK_SKEW_MS = 5_000;
 
 /** The key that the startup checks lock. It is reserved for this purpose. */
-export const PROBE_KEY = 'nestjs-locked:check-up';
+const PROBE_KEY = 'nestjs-locked:check-up';
 
 export interface StartupCheckOptions {
   readonly client: RedisClient;
   readonly operations: LockOperations;
-  /** The Redis keys of {@link PROBE_KEY}. */
-  readonly probe: KeyNames;
+  readonly getKeyNames: (key: string) => KeyNames;
+  /** The Locker's default namespace, or an empty string. */
+  readonly namespace: string;
   /** Whether a server that may evict locks causes an error instead of a warning. */
   readonly strict: boolean;
   readonly onWarning: (message: string) => void;
@@ -35,13 +37,8 @@ export interface StartupCheckOptions {
  *
  * @throws LockBackendError if locks cannot work on this server, or if `strict` is set and the server may evict locks
  */
-export async function runStartupChecks({
-  client,
-  operations,
-  probe,
-  strict,
-  onWarning,
-}: StartupCheckOptions): Promise<void> {
+export async function runStartupChecks(options: StartupCheckOptions): Promise<void> {
+  const { client, operations, getKeyNames, strict, onWarning } = options;
   const masters = 'nodes' in client ? client.nodes('master') : [client];
   for (const master of masters) {
     const sentAt = Date.now();
@@ -79,7 +76,26 @@ export async function runStartupChecks({
     }
   }
   if (client.isCluster) await checkSlots(client, onWarning);
-  await checkPrivileges(client, operations, probe);
+  if (!(await checkPrivileges(client, operations, getKeyNames(PROBE_KEY)))) await checkRestrictedUser(options);
+}
+
+/** Only warns, because a user that is restricted to some keys may still be allowed all those that the application locks. */
+async function checkRestrictedUser(options: StartupCheckOptions): Promise<void> {
+  const { client, operations, getKeyNames, namespace, onWarning } = options;
+  const probe = getKeyNames(toStoreKey(namespace, PROBE_KEY));
+  try {
+    if (namespace !== '' && (await checkPrivileges(client, operations, probe))) return;
+  } catch (error) {
+    if (!(error instanceof LockBackendError) || error.transient) throw error;
+    onWarning(error.message);
+    return;
+  }
+  const { keyPrefix = '' } = client.options;
+  const locks = `${probe.lock.slice(0, Math.max(0, probe.lock.indexOf(PROBE_KEY)))}*`;
+  const patterns = `~${keyPrefix}${locks} ~${keyPrefix}nestjs-locked:*${namespace === '' ? '' : locks}`;
+  onWarning(
+    `The Redis user is not allowed to access the keys of a test lock, so your locks will probably fail. Add the patterns \`${patterns}\` to its ACL.`,
+  );
 }
 
 /** A client without cluster support only works with a cluster that has a single master, which serves all keys. */
@@ -105,8 +121,10 @@ async function checkSlots(client: RedisClient, onWarning: (message: string) => v
 /**
  * Acquires, queues for, renews and releases a probe lock, so that a missing privilege shows before the first contended
  * lock.
+ *
+ * @returns `false` if the user may not access the keys of the probe
  */
-async function checkPrivileges(client: RedisClient, operations: LockOperations, probe: KeyNames): Promise<void> {
+async function checkPrivileges(client: RedisClient, operations: LockOperations, probe: KeyNames): Promise<boolean> {
   const [holder, waiter] = [randomUUID(), randomUUID()];
   const request = { leaseMs: 1_000, turns: 1 };
   try {
@@ -114,9 +132,9 @@ async function checkPrivileges(client: RedisClient, operations: LockOperations, 
     await operations.acquire(probe, { ...request, owner: waiter }, request.leaseMs);
     if (held.granted) await operations.renew(probe, held.value.text, request.leaseMs);
     await Promise.all([operations.leave(probe, holder), operations.leave(probe, waiter)]);
+    return true;
   } catch (error) {
-    // A user that is restricted to the keys of a namespace cannot access the probe key, and does not need to.
-    if (ACL_ERRORS.keys.test(getCauseText(error))) return;
+    if (ACL_ERRORS.keys.test(getCauseText(error))) return false;
     const denied = ACL_ERRORS.command.test(getCauseText(error)) ? await findDeniedCommands(client, probe) : [];
     if (denied.length === 0) throw error;
     throw createStartupError(

@@ -36,8 +36,8 @@ export class QuorumBackend implements LockBackend {
     await this.#runOnAllNodes('cancel the lock request', key, (node) => node.leave(key, owner));
   }
 
-  async ping(): Promise<void> {
-    await this.#runOnAllNodes('respond to a ping', undefined, (node) => node.ping());
+  async ping(namespace?: string): Promise<void> {
+    await this.#runOnAllNodes('respond to a ping', undefined, (node) => node.ping(namespace));
   }
 
   async close(): Promise<void> {

@@ -3,7 +3,7 @@ import { isLockError } from '../../../core/contract/errors.js';
 import type { TokenBlock } from '../protocol/lock-value.js';
 import { createKeyNames, type KeyNames } from '../protocol/key-names.js';
 import { type AcquireReply, LockOperations } from '../protocol/lock.operations.js';
-import { runStartupChecks, PROBE_KEY } from '../protocol/startup-checks.js';
+import { runStartupChecks } from '../protocol/startup-checks.js';
 import type { RedisClient } from '../client/redis.client.js';
 import { type ClientSource, RedisConnections } from '../client/redis.connections.js';
 import { toBackendError } from '../client/redis.errors.js';
@@ -90,9 +90,9 @@ export class QuorumNode {
   }
 
   /** Also runs the startup checks on the first call, and again after a failed call. */
-  async ping(): Promise<void> {
+  async ping(namespace = ''): Promise<void> {
     try {
-      await (this.#startupChecks ??= this.#runStartupChecks());
+      await (this.#startupChecks ??= this.#runStartupChecks(namespace));
       await this.#client.call('ping');
     } catch (error) {
       this.#startupChecks = undefined;
@@ -113,12 +113,13 @@ export class QuorumNode {
     return new NodeFailure(this.#name, cause);
   }
 
-  async #runStartupChecks(): Promise<void> {
+  async #runStartupChecks(namespace: string): Promise<void> {
     const onWarning = (message: string): void => {
       this.settings.onWarning(`${this.#name}: ${message}`);
     };
-    const [client, operations, probe] = [this.#client, this.#operations, this.#getKeyNames(PROBE_KEY)];
-    await runStartupChecks({ client, operations, probe, strict: false, onWarning });
+    const [client, operations] = [this.#client, this.#operations];
+    const getKeyNames = (key: string): KeyNames => this.#getKeyNames(key);
+    await runStartupChecks({ client, operations, getKeyNames, namespace, strict: false, onWarning });
   }
 
   async #run<T>(key: string, work: (operations: LockOperations, names: KeyNames) => Promise<T>): Promise<T> {
