@@ -28,6 +28,21 @@ const NAME_PATTERNS = [
   /no such table: (?:main\.)?(\w+)/,
 ];
 
+function findTableName(driverMessage: unknown): string | undefined {
+  return NAME_PATTERNS.map((pattern) => pattern.exec(String(driverMessage))?.[1]).find(Boolean);
+}
+
+/** Builds the error message for a table that existed when the backend first used it. */
+export function describeDroppedTable(driverMessage: unknown): string {
+  const name = findTableName(driverMessage);
+  return (
+    `${name === undefined ? 'A table of the lock backend' : `The table \`${name}\``} does not exist any more. ` +
+    "It was dropped after the startup, for example by TypeORM's `dropSchema` or `synchronize(true)`. " +
+    '`createTable` does not create it again, because other processes may still hold leases from it. ' +
+    'Add lockEntity() and markEntity() to `entities`, or reset the database before the application starts.'
+  );
+}
+
 interface MissingTable {
   /** Default: the marks table if the name ends with its suffix, otherwise the lock table. */
   readonly table?: keyof typeof TABLES;
@@ -41,7 +56,7 @@ interface MissingTable {
  * @param driverMessage the driver's error message, which contains the name that the database looked for
  */
 export function describeMissingTable(driverMessage: unknown, { table, hasCreateOption }: MissingTable): string {
-  const name = NAME_PATTERNS.map((pattern) => pattern.exec(String(driverMessage))?.[1]).find(Boolean);
+  const name = findTableName(driverMessage);
   const kind = table ?? (name?.endsWith(MARK_TABLE_SUFFIX) === true ? 'marks' : 'lock');
   const { purpose, sources } = TABLES[kind];
   const subject = name === undefined ? `The ${kind} table` : `The ${kind} table \`${name}\``;

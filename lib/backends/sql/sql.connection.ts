@@ -4,6 +4,8 @@ import { TIMEOUT_SHARES } from '../../core/contract/timeout-shares.js';
 import { systemClock } from '../../core/util/clock.js';
 import { withTimeout } from '../../core/util/watchdog.js';
 import { backOff } from '../../sql-common/back-off.js';
+import { unwrapDriverError } from '../../sql-common/diagnosis.js';
+import { describeDroppedTable } from '../../sql-common/missing-table.js';
 import { getKnownOutcome } from './pool/known-outcomes.js';
 import { PurgeScheduler } from './purge-scheduler.js';
 import type { Dialect, LockTable, RunOperation, Operation } from './table/lock-table.js';
@@ -78,7 +80,8 @@ export class SqlConnection {
         const transient = kind === 'conflict' || kind === 'connection';
         const isUnwanted = kind === 'connection' && request?.signal.aborted === true;
         if (!transient || isUnwanted || systemClock.mono() >= deadline) {
-          throw new LockBackendError(message, {
+          const wasDropped = kind === 'unprepared' && table !== undefined;
+          throw new LockBackendError(wasDropped ? describeDroppedTable(unwrapDriverError(cause).message) : message, {
             outcome: mayBeDone ? 'unknown' : 'not-applied',
             unprepared: kind === 'unprepared',
             ...{ transient, key, backend: this.#dialect.name, cause },

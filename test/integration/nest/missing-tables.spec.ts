@@ -1,7 +1,7 @@
 import { jest } from '@jest/globals';
 import { Injectable, Logger, type Provider } from '@nestjs/common';
 import { DataSource, type DataSourceOptions } from 'typeorm';
-import { Locked } from 'nestjs-locked';
+import { Locked, LockService } from 'nestjs-locked';
 import { LockedStore } from 'nestjs-locked/nestjs-locks';
 import { CreateLocks1767225600000, CreateLockTables1767225600003 } from 'nestjs-locked/typeorm';
 import { sqliteDriver } from '../../support/clients/sqlite-engines.js';
@@ -98,6 +98,22 @@ describe.each(['postgres', 'mariadb', 'sqlite'] as const)('%s: a database with o
   });
 
   if (engine !== 'sqlite') {
+    it('names a reset of the schema as the cause, and does not create the tables again', async () => {
+      const app = await boot({}, { backend: `${database.lockUrl}?createTable=true` });
+      try {
+        const locks = app.get(LockService);
+        await locks.getClaim('doc');
+        await dataSource.synchronize(true);
+        for (const call of [() => locks.acquire('a'), () => locks.getClaim('doc'), () => locks.acquire('b')]) {
+          const message = await call().then(() => 'succeeded', String);
+          expect(message).toMatch(/nestjs_locked.* was dropped.*`dropSchema`.*lockEntity\(\)/);
+          expect(message).not.toContain('Set `createTable: true`');
+        }
+      } finally {
+        await app.close();
+      }
+    });
+
     it('causes a warning at startup if LockedStore is provided', async () => {
       await (await start(LockedStore)).close();
       expect(warnings).toEqual([
