@@ -1,4 +1,4 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
+import { AsyncResource } from 'node:async_hooks';
 import type { LockMode } from '../contract/backend.js';
 import type { Caller } from './caller.js';
 import type { LockerContext } from './context.js';
@@ -9,7 +9,15 @@ import type { InternalLease } from './internal-lease.js';
 import type { Settings } from '../contract/options.js';
 import { ReentrantCalls } from './reentrant-calls.js';
 
-const runInRootContext = AsyncLocalStorage.snapshot();
+/** The async context in which this module was loaded. */
+class RootContext extends AsyncResource {
+  /** Jest's `--detectOpenHandles` reports every async resource that lacks this method. */
+  hasRef(): boolean {
+    return false;
+  }
+}
+
+const rootContext = new RootContext('nestjs-locked');
 
 /**
  * The release logic shared by HeldLease and ReentrantLease: a lease is released once, after all its reentrant calls
@@ -105,7 +113,9 @@ export abstract class BaseLease implements InternalLease {
       return Promise.reject(new LockUsageError(message, { key: this.storeKey, backend: this.backend }));
     }
     // A lost lease stays in its async context. On Node 20 and 22, its promise would keep the previous context alive.
-    return (this.#releaseResult ??= this.lostReason ? runInRootContext(() => this.#release()) : this.#release());
+    return (this.#releaseResult ??= this.lostReason
+      ? rootContext.runInAsyncScope(() => this.#release())
+      : this.#release());
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
