@@ -1,0 +1,1 @@
+export declare function captureException(exception: unknown): string;
