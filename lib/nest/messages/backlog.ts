@@ -61,7 +61,7 @@ class Entry implements FifoEntry<Entry> {
 class EventQueue extends Fifo<Entry> {
   /** Why the latest attempt failed, if the reason was not a busy lock. */
   failure: unknown;
-  /** When an event last found the lock busy, or took it. The Locker forgets this once that event has left. */
+  /** When the wait of an event last ended with the lock busy. The Locker forgets this once that event has left. */
   busyAt = -Infinity;
 
   wasBusyFor({ since }: Entry): boolean {
@@ -193,15 +193,13 @@ class Backlog {
       try {
         return await attempt.run(settings, () => {
           queue.failure = undefined;
-          queue.busyAt = systemClock.mono();
           onStart();
         });
       } catch (error) {
         // An entry leaves the queue when its handler starts, so a later error belongs to the handler.
         if (!entry.isQueued || !this.#canRetry(entry, error)) throw error;
         const now = systemClock.mono();
-        if (error instanceof LockTimeoutError && !isUnansweredTimeout(error))
-          queue.busyAt = Math.max(queue.busyAt, Math.min(now, deadline));
+        if (error instanceof LockTimeoutError && !isUnansweredTimeout(error)) queue.busyAt = Math.min(now, deadline);
         // An event that becomes the first just before its deadline gets no reply of its own.
         const isTimeout = error instanceof LockTimeoutError && queue.wasBusyFor(entry);
         if (!isTimeout && retry === 0) getMessageLog(this.locker).add(attempt.handler, 'delayed', error);

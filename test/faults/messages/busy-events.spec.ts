@@ -21,8 +21,8 @@ it('passes every TCP event for a busy key to `onBusy`, at a round trip of 60 ms'
   @Controller()
   class Orders {
     @EventPattern('paid')
-    @Locked('order', { wait: '1s', onBusy: () => void counts.busy++ })
-    async onPaid(): Promise<void> {}
+    @Locked('order', { wait: '1s', onBusy: () => void (counts.busy += 1) })
+    async onPaid(_order: number): Promise<void> {}
   }
   @Module({ imports: [LockModule.forRoot({ backend: proxy.url })], controllers: [Orders] })
   class AppModule {}
@@ -31,7 +31,7 @@ it('passes every TCP event for a busy key to `onBusy`, at a round trip of 60 ms'
   const app = await NestFactory.createMicroservice(AppModule, { ...tcp, logger: false });
   const client = ClientProxyFactory.create(tcp);
   const lockers = new Lockers();
-  const unsubscribe = subscribeTo(lockChannels.dropped, () => void counts.dropped++);
+  const unsubscribe = subscribeTo(lockChannels.dropped, () => counts.dropped++);
   try {
     await (await lockers.open(server.url)).acquire('order');
     await app.listen();

@@ -45,7 +45,8 @@ describe('a Redis user that is restricted to one namespace', () => {
     const url = Object.assign(new URL(fixture.server.url), { username: 'no-queue', password: 'pw' }).href;
     const warnings: string[] = [];
     const locker = new Locker(redis({ url, onWarning: (text) => warnings.push(text) }), { namespace: 'shop' });
-    await locker.ping().finally(() => locker.close());
+    await locker.ping();
+    await locker.close();
     expect(warnings).toEqual([expect.stringContaining('not allowed to run zadd')]);
   });
 

@@ -11,7 +11,7 @@ describe('a cron job with `waitForCompletion` that waits for a lock', () => {
 
   class Report {
     @Cron('* * * * * *', { waitForCompletion: true })
-    @Locked('report', { wait: '15s', onBusy: () => void timeouts++ })
+    @Locked('report', { wait: '15s', onBusy: () => void (timeouts += 1) })
     async write(): Promise<void> {}
   }
 
