@@ -57,7 +57,7 @@ export class SqlConnection {
     key?: string,
     timeoutMs = this.#retryTimeoutMs,
     generation = this.#generation,
-    request?: { readonly signal: AbortSignal },
+    request?: { readonly signal?: AbortSignal },
   ): Promise<T> {
     const deadline = systemClock.mono() + timeoutMs;
     this.#lastKey = key ?? this.#lastKey;
@@ -78,7 +78,8 @@ export class SqlConnection {
         // Nothing was sent if the table could not be opened.
         mayBeDone ||= table !== undefined && (knownOutcome ?? outcome) === 'unknown';
         const transient = kind === 'conflict' || kind === 'connection';
-        const isUnwanted = kind === 'connection' && request?.signal.aborted === true;
+        // A wrapper that spreads the request loses `signal`, which is a getter.
+        const isUnwanted = kind === 'connection' && request?.signal?.aborted === true;
         if (!transient || isUnwanted || systemClock.mono() >= deadline) {
           const wasDropped = kind === 'unprepared' && table !== undefined;
           throw new LockBackendError(wasDropped ? describeDroppedTable(unwrapDriverError(cause).message) : message, {

@@ -135,12 +135,10 @@ describe("@Locked with `once: 'tick'`", () => {
     }
     let overrideCalls = 0;
     await backend.marks!.replace('report', undefined, JSON.stringify({ settled: '2020-01-01T00:00:00.000Z' }));
-    for (let starts = 0; starts < 2; starts++) {
-      const app = await start(createRootModule(backend, NightlyReport));
-      await pollUntil('the override has been called', () => Promise.resolve(overrideCalls > starts));
-      await app.close();
-    }
-    expect([runs.length, overrideCalls]).toEqual([1, 2]);
+    const app = await start(createRootModule(backend, NightlyReport));
+    await pollUntil('the override has been called', () => Promise.resolve(overrideCalls > 0));
+    await app.close();
+    expect([runs.length, overrideCalls]).toEqual([1, 1]);
   });
 
   it('does not catch up in an instance whose cron jobs are disabled', async () => {

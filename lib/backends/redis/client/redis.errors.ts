@@ -93,8 +93,14 @@ const ERROR_REPLY = /^[A-Z]+ /;
  *
  * @param connectionError the reason why connecting fails, if known. The driver's own error only says that it ran out of
  * retries.
+ * @param mayBeResent whether the reply may belong to a copy that the driver sent after a reconnect
  */
-export function toBackendError(cause: unknown, key?: string, connectionError?: unknown): LockBackendError {
+export function toBackendError(
+  cause: unknown,
+  key?: string,
+  connectionError?: unknown,
+  mayBeResent = false,
+): LockBackendError {
   const text = getErrorText(cause);
   const isRejected = isErrorReply(cause);
   const message = isRejected
@@ -104,7 +110,7 @@ export function toBackendError(cause: unknown, key?: string, connectionError?: u
         'A server with TLS needs a rediss:// URL, and any other server a redis:// URL.');
   return new LockBackendError(message, {
     ...{ key, backend: 'redis', cause: withoutCommand(isRejected ? cause : (connectionError ?? cause)) },
-    outcome: isRejected ? 'not-applied' : 'unknown',
+    outcome: isRejected && !mayBeResent ? 'not-applied' : 'unknown',
     transient: !isRejected || TRANSIENT_REPLY.test(text),
   });
 }

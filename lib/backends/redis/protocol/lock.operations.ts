@@ -213,6 +213,7 @@ export class LockOperations {
       ? `${keys.length === 1 ? String(keys[0]) : names.tag}:${String(keys.length)}`
       : '';
     // Renewals go first, so that a burst of acquisitions cannot make held locks expire.
+    operation.disconnectCount = this.#disconnectCount();
     this.#batchers[role].submit(group + getGroupSuffix(call[0], names.key), operation, role === 'renewals');
   }
 
@@ -221,7 +222,10 @@ export class LockOperations {
       // A proxy that enforces slots behind a single address can only be detected by this error.
       this.#enforcesSlots = true;
       this.#submit(operation);
-    } else operation.reject(toBackendError(error, operation.names.key, this.#connectionError?.()));
+    } else {
+      const mayBeResent = operation.disconnectCount !== this.#disconnectCount();
+      operation.reject(toBackendError(error, operation.names.key, this.#connectionError?.(), mayBeResent));
+    }
   };
 }
 
@@ -231,6 +235,8 @@ export class LockOperations {
 class PendingOperation<T> implements Operation {
   previous: Operation | undefined;
   next: Operation | undefined;
+  /** How many disconnects had occurred when the operation was submitted. */
+  disconnectCount = 0;
   /** Whether the operation is batched only with operations of the same hash slot. */
   isGroupedBySlot = false;
 
