@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { isUnsent } from '../../core/backend/outage-detector.js';
 import { LockBackendError } from '../../core/contract/errors.js';
 import { systemClock } from '../../core/util/clock.js';
 import { exponentialDelay, sleep } from '../../core/util/retry.js';
@@ -208,7 +209,8 @@ export class RecordStore {
     } catch (error) {
       // Forget the record, so that the next update sees it if an operator repairs or deletes it.
       this.#cache.set(id, undefined);
-      throw toUpdateError(error, key, this.client.name, unknownOutcomes > 0);
+      // A conflict can be the reply to the driver's copy of a swap that was applied.
+      throw toUpdateError(error, key, this.client.name, unknownOutcomes > 0 || (conflicts > 0 && isUnsent(error)));
     }
   }
 
@@ -251,7 +253,7 @@ export class RecordStore {
   }
 }
 
-function toUpdateError(error: unknown, key: string, backend: string, mayBeApplied: boolean): unknown {
+export function toUpdateError(error: unknown, key: string, backend: string, mayBeApplied: boolean): unknown {
   const outcome = mayBeApplied ? 'unknown' : 'not-applied';
   if (error instanceof UnreadableRecordError) return new LockBackendError(error.message, { key, backend, outcome });
   if (!(mayBeApplied && error instanceof LockBackendError && error.outcome === 'not-applied')) return error;

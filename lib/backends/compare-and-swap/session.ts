@@ -8,7 +8,7 @@ import type { CompareAndSwapSettings } from './compare-and-swap.options.js';
 import { digestOwner, MAX_TURNS } from './lock.record.js';
 import type { Attempt, Grant, Refusal } from './lock.state.js';
 import { LockUpdater, type Operation } from './lock.updater.js';
-import { type Planner, RecordStore, ROUND_TRIPS_PER_UPDATE, type Updated } from './record.store.js';
+import { type Planner, RecordStore, ROUND_TRIPS_PER_UPDATE, toUpdateError, type Updated } from './record.store.js';
 import { WaitPacer, type Watch } from './wait.pacer.js';
 
 /** The result of an attempt that has given up, or whose copy was answered first. */
@@ -120,6 +120,7 @@ export class Session {
   ): Promise<Updated<Grant | Refusal>> {
     let timer: ClockTimer | undefined;
     let isAnswered = false;
+    let hasCopy = false;
     // A slow copy must not request the key again after another copy's grant has been released.
     const operation: Operation<Grant | Refusal> = (state, { lostRaces }) => {
       if (isAnswered || (pacer.isStopped && lostRaces > 0)) return NOT_ATTEMPTED;
@@ -137,9 +138,13 @@ export class Session {
         timer = systemClock.setTimer(() => {
           // On a slow store the attempt is probably still running, and a copy would only delay the first renewal.
           const isSlow = ROUND_TRIPS_PER_UPDATE * this.client.roundTripMs > delayMs;
-          if (!pacer.isStopped && !isSlow) send();
+          hasCopy = !pacer.isStopped && !isSlow;
+          if (hasCopy) send();
         }, delayMs);
       });
+    } catch (error) {
+      // The other copy may have been granted, which the core abandons only after an unknown outcome.
+      throw toUpdateError(error, request.key, this.client.name, hasCopy);
     } finally {
       isAnswered = true;
       timer?.cancel();
