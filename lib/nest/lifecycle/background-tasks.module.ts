@@ -1,10 +1,4 @@
-import {
-  type BeforeApplicationShutdown,
-  Injectable,
-  Module,
-  type OnApplicationShutdown,
-  type OnModuleDestroy,
-} from '@nestjs/common';
+import { Injectable, Module, type OnApplicationShutdown, type OnModuleDestroy } from '@nestjs/common';
 import { DiscoveryModule, ModulesContainer } from '@nestjs/core';
 import { ApplicationCheck } from './application.check.js';
 import { ApplicationJobs } from './application-jobs.js';
@@ -16,7 +10,7 @@ import { NEAREST, setModuleDistance } from './module-order.js';
 
 /** Ends the work under locks before other modules shut down, because that work may depend on those modules. */
 @Injectable()
-class BackgroundTasksShutdown implements OnModuleDestroy, BeforeApplicationShutdown, OnApplicationShutdown {
+class BackgroundTasksShutdown implements OnModuleDestroy, OnApplicationShutdown {
   constructor(
     private readonly locks: ApplicationLocks,
     modules: ModulesContainer,
@@ -26,10 +20,6 @@ class BackgroundTasksShutdown implements OnModuleDestroy, BeforeApplicationShutd
 
   async onModuleDestroy(): Promise<void> {
     this.locks.shutdown.stopJobsAndLeaders(await this.locks.lockers.all());
-  }
-
-  beforeApplicationShutdown(): void {
-    this.locks.shutdown.limitWaits();
   }
 
   async onApplicationShutdown(): Promise<void> {

@@ -1,4 +1,4 @@
-import type { OnApplicationShutdown } from '@nestjs/common';
+import type { BeforeApplicationShutdown, OnApplicationShutdown } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
 import { ApplicationLocksModule } from './application-locks.module.js';
 import type { ShutdownOptions } from '../module/lock.options.js';
@@ -8,7 +8,7 @@ import { ShutdownBudget } from './shutdown.budget.js';
 import type { ShutdownSequence } from './shutdown.sequence.js';
 
 /** Adds the Lockers of one LockModule to the application's shutdown. */
-export class LockShutdown implements OnApplicationShutdown {
+export class LockShutdown implements BeforeApplicationShutdown, OnApplicationShutdown {
   constructor(
     private readonly lockers: Lockers,
     private readonly shutdown: ShutdownSequence,
@@ -19,6 +19,10 @@ export class LockShutdown implements OnApplicationShutdown {
     // The module that provides a borrowed connection must not close it before the locks are released.
     if ([...lockers.values()].some(({ backend }) => !backend.ownsConnections))
       closeSiblingImportsLast(modules, ApplicationLocksModule);
+  }
+
+  beforeApplicationShutdown(): void {
+    this.shutdown.limitWaits(new Set(this.lockers.values()));
   }
 
   async onApplicationShutdown(): Promise<void> {

@@ -5,7 +5,7 @@
  * | step               | hook                      | module                 | waits for at most                     |
  * | ------------------ | ------------------------- | ---------------------- | ------------------------------------- |
  * | stopJobsAndLeaders | onModuleDestroy           | BackgroundTasksModule  |                                       |
- * | limitWaits         | beforeApplicationShutdown | BackgroundTasksModule  |                                       |
+ * | limitWaits         | beforeApplicationShutdown | each LockModule        |                                       |
  * | finishEvents       | onApplicationShutdown     | BackgroundTasksModule  | a `shutdown.drain` of its own         |
  * | finishRunningCalls | onApplicationShutdown     | BackgroundTasksModule  | `shutdown.drain`, from the budget     |
  * | beginClosing       | onApplicationShutdown     | each LockModule        | the rest, with borrowed connections   |
@@ -25,6 +25,7 @@ import type { Locker } from '../../core/locker.js';
 import { withTimeout } from '../../core/util/watchdog.js';
 import { getBacklog } from '../messages/backlog.js';
 import { getMessageLog } from '../messages/message.log.js';
+import { MountedTimers } from '../schedule/mounted-timers.js';
 import { closeBullWorkers } from './bullmq-workers.js';
 import { keepCqrsSubscriptions } from './cqrs-subscriptions.js';
 import type { ShutdownBudget } from './shutdown.budget.js';
@@ -44,11 +45,13 @@ export class ShutdownSequence {
   stopJobsAndLeaders(lockers: Iterable<Locker>): void {
     this.#unsubscribeCqrs = keepCqrsSubscriptions(this.discovery);
     for (const locker of lockers) locker.stepDown();
+    // The scheduler's hook can precede `limitWaits`, and await a job that waits for a lock.
+    new MountedTimers(this.discovery).onShutdownWait(() => this.limitWaits());
   }
 
-  /** Precedes the hooks of other modules, because they may await a waiting caller, as `@nestjs/schedule` does. */
-  limitWaits(): void {
-    for (const [locker, { waitMs }] of this.#budgets) locker.quiesce(waitMs);
+  /** A global LockModule does this after the application's own hooks, which may need their full `wait`. */
+  limitWaits(lockers: ReadonlySet<Locker> = new Set(this.#budgets.keys())): void {
+    for (const [locker, { waitMs }] of this.#budgets) if (lockers.has(locker)) locker.quiesce(waitMs);
   }
 
   /** Undoes {@link limitWaits} for an application that keeps running. */

@@ -33,6 +33,7 @@ interface CronJob extends CronJobLike {
   /** The name of `isActive` in version 3. */
   readonly running?: boolean;
   readonly waitForCompletion?: boolean;
+  readonly isCallbackRunning?: boolean;
   readonly context?: unknown;
   readonly onComplete?: unknown;
   readonly errorHandler?: ((error: unknown) => void) | null;
@@ -91,6 +92,12 @@ export function onNewSchedule(cronJob: CronJobLike, listener: () => void): void 
     report();
   };
   report();
+}
+
+/** Whether `stop()` would wait for a running callback. */
+export function delaysStop(cronJob: CronJobLike): boolean {
+  const { waitForCompletion, isCallbackRunning } = cronJob as CronJob;
+  return waitForCompletion === true && isCallbackRunning !== false;
 }
 
 /**

@@ -1,5 +1,5 @@
 import type { DiscoveryService } from '@nestjs/core';
-import type { CronJobLike } from './cron-job.js';
+import { type CronJobLike, delaysStop } from './cron-job.js';
 import { type DeclaredTimer, getDeclaredTimer } from './method.schedule.js';
 
 /** Injection token of the ScheduleModule options. Early versions of the module have no options. */
@@ -20,6 +20,7 @@ interface SchedulerRegistry {
 interface Orchestrator {
   readonly cronJobs?: Readonly<Record<string, { readonly options: object }>>;
   readonly intervals?: Readonly<Record<string, { readonly timeout: unknown }>>;
+  beforeApplicationShutdown?: (signal?: string) => unknown;
 }
 
 /** One import of `ScheduleModule.forRoot()`. A part is `undefined` if this version of the module does not have it. */
@@ -88,6 +89,18 @@ export class MountedTimers {
       registry.addCronJob = (addedName, added) => {
         addCronJob(addedName, added);
         if (addedName === name) listener(added);
+      };
+    }
+  }
+
+  /** Calls `listener` when the shutdown hook of a ScheduleModule is about to wait for a running cron job. */
+  onShutdownWait(listener: () => void): void {
+    for (const { orchestrator, registry } of this.#schedulers) {
+      if (!orchestrator?.beforeApplicationShutdown || !registry) continue;
+      const hook = orchestrator.beforeApplicationShutdown.bind(orchestrator);
+      orchestrator.beforeApplicationShutdown = (signal) => {
+        if ([...registry.getCronJobs().values()].some(delaysStop)) listener();
+        return hook(signal);
       };
     }
   }

@@ -1,3 +1,4 @@
+import { Global, Module } from '@nestjs/common';
 import { Cron, ScheduleModule } from '@nestjs/schedule';
 import { Test } from '@nestjs/testing';
 import { Locked, Locker, LockModule } from 'nestjs-locked';
@@ -28,5 +29,39 @@ describe('a cron job with `waitForCompletion` that waits for a lock', () => {
     const timeoutsInTime = timeouts;
     await Promise.all([closing, holder.close({ drain: 0 }), fleet.advance(SECOND)]);
     expect(timeoutsInTime).toBe(1);
+  });
+});
+
+describe("an application's `beforeApplicationShutdown()` hook", () => {
+  let outcomes: string[];
+  beforeEach(() => void (outcomes = []));
+
+  class Flush {
+    @Locked('flush', { wait: '5s', onBusy: () => void outcomes.push('busy') })
+    async beforeApplicationShutdown(): Promise<void> {
+      outcomes.push('flushed');
+    }
+
+    @Cron('0 0 1 1 *', { waitForCompletion: true })
+    idle(): void {}
+  }
+
+  @Module({ providers: [Flush] })
+  class FeatureModule {}
+
+  @Global()
+  @Module({ providers: [Flush] })
+  class GlobalModule {}
+
+  it.each([FeatureModule, GlobalModule])('in %p can wait for longer than `shutdown.wait`', async (module) => {
+    const holder = new Locker(fleet.backend);
+    await holder.acquire('flush');
+    const imports = [LockModule.forRoot({ backend: fleet.backend }), module, ScheduleModule.forRoot()];
+    const app = await Test.createTestingModule({ imports }).compile();
+    await app.init();
+    const closing = app.close();
+    await fleet.advance(3 * SECOND);
+    await Promise.all([closing, holder.close({ drain: 0 }), fleet.advance(SECOND)]);
+    expect(outcomes).toEqual(['flushed']);
   });
 });
