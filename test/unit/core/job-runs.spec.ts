@@ -18,7 +18,12 @@ describe('a job that ignores its signal during a shutdown', () => {
   async function shutDownDuring(work: () => Promise<unknown>, fault?: Fault) {
     void fixture.locker.job('job', hourly).ring(work);
     await fixture.settle();
-    fixture.backend.next.replaceMark = [fault];
+    // Only the next write of the job record fails. The lost lease is written to another mark before it.
+    fixture.backend.always.replaceMark = (apply, clock, call) => {
+      if (!fault || call.key !== 'job') return apply();
+      delete fixture.backend.always.replaceMark;
+      return fault(apply, clock, call);
+    };
     fixture.locker.stepDown();
     return watch(getProbe(fixture.locker).calls.finishRunning(DRAIN_MS));
   }
@@ -50,6 +55,7 @@ describe('a job that ignores its signal during a shutdown', () => {
     ['after the refund, and no process has taken over', DRAIN_MS + 1, undefined],
     ['during the refund', DRAIN_MS + 1, delayRequest(500)],
     ['after a refund whose reply is lost', DRAIN_MS + 1, replyLost],
+    ['after a refund that never arrives', DRAIN_MS + 1, blackhole],
   ])('is recorded as done if it finishes %s', async (_name, ms, fault) => {
     const end = gate();
     await shutDownDuring(() => end.opened, fault);
@@ -63,7 +69,9 @@ describe('a job that ignores its signal during a shutdown', () => {
 
   it('releases its lock and lets the shutdown end if the refund gets no reply', async () => {
     const shutdown = await shutDownDuring(never, blackhole);
-    await fixture.clock.advance(DRAIN_MS + 2_100);
+    await fixture.clock.advance(DRAIN_MS + 1_000);
+    expect(await fixture.probeToken('job')).toBeUndefined();
+    await fixture.clock.advance(1_100);
     await fixture.settle();
     expect(shutdown.state).toBe('done');
     expect(await fixture.probeToken('job')).toBeDefined();
