@@ -15,6 +15,12 @@ import type { KeyQueueRequest } from './key-queue-request.js';
 import type { MarkStore, ReadMark } from '../contract/marks.js';
 import { LockOptionsError, LockShutdownError } from '../contract/errors.js';
 import { type CallHandlers, BackendCall, toLockError } from './backend-call.js';
+import { isUnsent } from './outage-detector.js';
+
+interface AcquireHandlers extends CallHandlers<Hold | Busy> {
+  /** Called if the request has timed out, and the backend then reports that it had no effect. */
+  onLateUnsent?(): void;
+}
 
 /** How long the cancellation of a queue entry is retried while the backend fails. */
 const CANCEL_RETRY_PERIOD_MS = 10_000;
@@ -52,7 +58,7 @@ export class BackendClient {
    * Requests the key. If the request may block in the backend's queue, the timeout starts only when the request is
    * cancelled. A grant or queue entry that arrives after the timeout is undone.
    */
-  acquire(request: KeyQueueRequest, handlers: CallHandlers<Hold | Busy>): void {
+  acquire(request: KeyQueueRequest, handlers: AcquireHandlers): void {
     const { key } = request;
     const reply = this.#send(key, () => this.backend.acquire(request));
     const call = new BackendCall(this.backend.name, 'acquire', key, reply, handlers);
@@ -63,7 +69,10 @@ export class BackendClient {
           if (!isBusy(lateReply)) await this.release(key, lateReply, { used: 0 });
           else if (request.joinsQueue) await this.cancelQueueEntry(key, request.owner);
         };
-        void this.background.track(reply.then(undo).catch(() => undefined));
+        const onLateError = (error: unknown): void => {
+          if (isUnsent(error)) handlers.onLateUnsent?.();
+        };
+        void this.background.track(reply.then(undo, onLateError).catch(() => undefined));
       });
     };
     if (this.backend.waits && request.mayWait) request.cancellation.onAbort(startTimeout);
@@ -143,10 +152,13 @@ export class BackendClient {
   /**
    * Cancels any grant or queue entry that `owner` may have. After a failure it retries for the length of the lease,
    * because an unnoticed grant would block the key for that long.
+   *
+   * @param isNeeded ends the retries once it returns `false`
    */
-  abandon(key: string, owner: string, leaseMs: number, access: Wish): Promise<void> {
+  abandon(key: string, owner: string, leaseMs: number, access: Wish, isNeeded = (): boolean => true): Promise<void> {
     const until = this.clock.mono() + leaseMs;
-    const attempt = (): Promise<void> => this.#call('abandon', key, () => this.backend.abandon(key, owner, access));
+    const attempt = (): Promise<void> =>
+      isNeeded() ? this.#call('abandon', key, () => this.backend.abandon(key, owner, access)) : Promise.resolve();
     return this.background.track(attempt().catch(() => this.background.retryUntil(attempt, until)));
   }
 

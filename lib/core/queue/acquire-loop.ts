@@ -65,8 +65,10 @@ export class AcquireLoop<Granted> {
   #isRegisteredAsWaiter: boolean;
   /** Whether the owner may have an entry in the backend's queue. */
   #hasQueueEntry: boolean;
-  /** Whether any request may have had an effect in the backend. */
-  #mayHaveReachedBackend: boolean;
+  /** Whether the backend has replied to any request, or may have queued the owner in advance. */
+  #hasReachedBackend: boolean;
+  /** The number of failed requests that may have had an effect. */
+  #uncertainCount = 0;
   /** The most recent request, if any. */
   #request: KeyQueueRequest | undefined;
   #isAwaitingReply = false;
@@ -81,7 +83,7 @@ export class AcquireLoop<Granted> {
     queuedOwner?: string,
   ) {
     this.#owner = queuedOwner ?? randomUUID();
-    this.#mayHaveReachedBackend = this.#isRegisteredAsWaiter = this.#hasQueueEntry = queuedOwner !== undefined;
+    this.#hasReachedBackend = this.#isRegisteredAsWaiter = this.#hasQueueEntry = queuedOwner !== undefined;
   }
 
   /** Whether the backend has not replied to the most recent request, not even by queueing it. */
@@ -127,7 +129,7 @@ export class AcquireLoop<Granted> {
     const attempt: Attempt = { mono: now, wall: clock.wall(), settings: head.settings, wasLate };
     client.acquire((this.#request = this.#createRequest(head)), {
       resolve: (reply) => {
-        this.#mayHaveReachedBackend = true;
+        this.#hasReachedBackend = true;
         let monitor: HoldMonitor | undefined;
         try {
           monitor = this.#handleReply(reply, attempt);
@@ -138,6 +140,7 @@ export class AcquireLoop<Granted> {
         if (monitor) this.listener.onLoopEnded(monitor);
       },
       reject: (error) => this.#handleError(error, now),
+      onLateUnsent: () => this.#uncertainCount--,
     });
   }
 
@@ -184,7 +187,7 @@ export class AcquireLoop<Granted> {
 
   #recordReply(now: number): void {
     this.#isAwaitingReply = false;
-    this.#mayHaveReachedBackend = true;
+    this.#hasReachedBackend = true;
     this.waiters.requests.recordReply(now);
   }
 
@@ -214,7 +217,7 @@ export class AcquireLoop<Granted> {
   /** Retries after a transient error within the retry period. Otherwise fails the loop. */
   #handleError(error: unknown, triedAt: number): void {
     const { client, clock, waitStrategy } = this.context;
-    this.#mayHaveReachedBackend ||= !isUnsent(error);
+    if (!isUnsent(error)) this.#uncertainCount++;
     // A caller with `wait: 0` needs an answer, and the key is not known to be busy.
     if (!this.waiters.head?.triesOnce && this.waiters.requests.forgetIfOnlyQueued(error, triedAt)) {
       this.#failingSince = clock.mono();
@@ -348,7 +351,10 @@ export class AcquireLoop<Granted> {
 
   #abandon(owner = this.#owner): void {
     const request = this.#request;
-    if (request && this.#mayHaveReachedBackend)
-      this.listener.reportFailure(this.context.client.abandon(this.storeKey, owner, request.leaseMs, request));
+    const isNeeded = (): boolean => this.#hasReachedBackend || this.#uncertainCount > 0;
+    if (request && isNeeded())
+      this.listener.reportFailure(
+        this.context.client.abandon(this.storeKey, owner, request.leaseMs, request, isNeeded),
+      );
   }
 }
