@@ -6,6 +6,7 @@ import { type ConfirmedGrant, hasHalfLeft, isProvisional, getHoldLengthMs } from
 import { HoldMonitor, type ClockReading } from '../lease/hold-monitor.js';
 import { LazyAbort } from '../util/lazy-abort.js';
 import { KeyQueueRequest } from '../backend/key-queue-request.js';
+import { isUnsent } from '../backend/outage-detector.js';
 import { POLL_MS } from '../backend/wait-strategy.js';
 import type { Settings } from '../contract/options.js';
 import { TIMEOUT_SHARES } from '../contract/timeout-shares.js';
@@ -53,7 +54,7 @@ interface Attempt extends ClockReading {
  * - Retries reuse the owner ID, so a request whose reply was lost cannot create a second grant. The ID changes only
  *   when its grant is released or its queue entry is cancelled.
  * - A loop that ends without a hold abandons any grant, queue entry or wait marker that it may have left in the
- *   backend.
+ *   backend. If none of its requests had an effect, it sends nothing, or an overloaded backend could never recover.
  */
 export class AcquireLoop<Granted> {
   #owner: string;
@@ -64,6 +65,10 @@ export class AcquireLoop<Granted> {
   #isRegisteredAsWaiter: boolean;
   /** Whether the owner may have an entry in the backend's queue. */
   #hasQueueEntry: boolean;
+  /** Whether the backend has replied to any request, or may have queued the owner in advance. */
+  #hasReachedBackend: boolean;
+  /** The number of failed requests that may have had an effect. */
+  #uncertainCount = 0;
   /** The most recent request, if any. */
   #request: KeyQueueRequest | undefined;
   #isAwaitingReply = false;
@@ -78,7 +83,7 @@ export class AcquireLoop<Granted> {
     queuedOwner?: string,
   ) {
     this.#owner = queuedOwner ?? randomUUID();
-    this.#isRegisteredAsWaiter = this.#hasQueueEntry = queuedOwner !== undefined;
+    this.#hasReachedBackend = this.#isRegisteredAsWaiter = this.#hasQueueEntry = queuedOwner !== undefined;
   }
 
   /** Whether the backend has not replied to the most recent request, not even by queueing it. */
@@ -124,6 +129,7 @@ export class AcquireLoop<Granted> {
     const attempt: Attempt = { mono: now, wall: clock.wall(), settings: head.settings, wasLate };
     client.acquire((this.#request = this.#createRequest(head)), {
       resolve: (reply) => {
+        this.#hasReachedBackend = true;
         let monitor: HoldMonitor | undefined;
         try {
           monitor = this.#handleReply(reply, attempt);
@@ -134,6 +140,7 @@ export class AcquireLoop<Granted> {
         if (monitor) this.listener.onLoopEnded(monitor);
       },
       reject: (error) => this.#handleError(error, now),
+      onLateUnsent: () => this.#uncertainCount--,
     });
   }
 
@@ -180,6 +187,7 @@ export class AcquireLoop<Granted> {
 
   #recordReply(now: number): void {
     this.#isAwaitingReply = false;
+    this.#hasReachedBackend = true;
     this.waiters.requests.recordReply(now);
   }
 
@@ -209,6 +217,7 @@ export class AcquireLoop<Granted> {
   /** Retries after a transient error within the retry period. Otherwise fails the loop. */
   #handleError(error: unknown, triedAt: number): void {
     const { client, clock, waitStrategy } = this.context;
+    if (!isUnsent(error)) this.#uncertainCount++;
     // A caller with `wait: 0` needs an answer, and the key is not known to be busy.
     if (!this.waiters.head?.triesOnce && this.waiters.requests.forgetIfOnlyQueued(error, triedAt)) {
       this.#failingSince = clock.mono();
@@ -342,7 +351,10 @@ export class AcquireLoop<Granted> {
 
   #abandon(owner = this.#owner): void {
     const request = this.#request;
-    if (request)
-      this.listener.reportFailure(this.context.client.abandon(this.storeKey, owner, request.leaseMs, request));
+    const isNeeded = (): boolean => this.#hasReachedBackend || this.#uncertainCount > 0;
+    if (request && isNeeded())
+      this.listener.reportFailure(
+        this.context.client.abandon(this.storeKey, owner, request.leaseMs, request, isNeeded),
+      );
   }
 }
