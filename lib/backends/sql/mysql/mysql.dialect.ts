@@ -19,7 +19,7 @@ import { type Mysql2Pool, MysqlPool } from './mysql.pool.js';
 import { MysqlRunner } from './mysql.runner.js';
 import { lockTableDdl, mysqlMarkDialect, mysqlStatements } from './mysql.statements.js';
 import { MysqlTable } from './mysql.table.js';
-import { getSessionSetup } from './sql-mode.js';
+import { getSessionSetup } from './session-setup.js';
 
 const MIN_MYSQL_VERSION = 8;
 const MIN_MARIADB_VERSION = 10.6;
@@ -99,11 +99,13 @@ export class MysqlDialect implements Dialect {
    */
   async #checkServer(pool: MysqlPool): Promise<string> {
     const run = (sql: string) => pool.execute(sql, []);
-    const { result } = await run('SELECT VERSION(), @@autocommit, @@innodb_flush_log_at_trx_commit, @@sql_mode');
-    const [[version, autocommit, flush, sqlMode]] = result as [
-      [string, number | string, number | string, string | null],
+    const { result } = await run(
+      'SELECT VERSION(), @@autocommit, @@innodb_flush_log_at_trx_commit, @@sql_mode, @@sql_safe_updates',
+    );
+    const [[version, autocommit, flush, sqlMode, safeUpdates]] = result as [
+      [string, number | string, number | string, string | null, number | string],
     ];
-    pool.sessionSetup = getSessionSetup(sqlMode);
+    pool.sessionSetup = getSessionSetup(sqlMode, Number(safeUpdates) === 1);
     await this.#prepareTable(run, this.#table, 'owner', lockTableDdl(this.#table));
     const configError = (message: string) =>
       new LockBackendError(message, { outcome: 'not-applied', backend: this.name });

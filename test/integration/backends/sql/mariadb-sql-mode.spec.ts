@@ -9,18 +9,22 @@ const HARMLESS_MODES = [
 ];
 const OPTIONS = { wait: '20s' } as const;
 
-describe('mariadb: locks work with any sql_mode', () => {
+describe('mariadb: locks work with any sql_mode, and with sql_safe_updates', () => {
   let fixture: SqlFixture;
 
   beforeAll(async () => void (fixture = await SqlFixture.start('mariadb')), 120_000);
   afterAll(() => fixture.stop());
 
-  it.each([...CONFLICTING_MODES, ...(IS_FULL_RUN ? HARMLESS_MODES : [])])(
-    '%p',
-    async (mode) => {
+  it.each([
+    ...[...CONFLICTING_MODES, ...(IS_FULL_RUN ? HARMLESS_MODES : [])].map((mode) => [mode, 'OFF']),
+    ['', 'ON'],
+    ['ORACLE', 'ON'],
+  ])(
+    '%p, safe updates %s',
+    async (mode, safeUpdates) => {
       // The admin's own connection must exist first, so that it keeps the default mode.
       await fixture.clear();
-      await fixture.sql(`SET GLOBAL sql_mode = '${mode}'`);
+      await fixture.sql(`SET GLOBAL sql_mode = '${mode}', GLOBAL sql_safe_updates = ${safeUpdates}`);
       const [first, second] = [fixture.locker(), fixture.locker()];
 
       const holder = await first.acquire('order', OPTIONS);
@@ -42,9 +46,13 @@ describe('mariadb: locks work with any sql_mode', () => {
       await Promise.all(keys.map((key) => first.using(key, { ...OPTIONS, awaitRelease: true }, () => undefined)));
       expect(await fixture.countHeld()).toBe(0);
 
-      expect(await first.marks!.replace(`mark ${mode}`, undefined, '')).toBe(true);
-      expect(await first.marks!.read(`mark ${mode}`)).toMatchObject({ text: '' });
+      const mark = `mark ${mode} ${safeUpdates}`;
+      expect(await first.marks!.replace(mark, undefined, '')).toBe(true);
+      expect(await first.marks!.read(mark)).toMatchObject({ text: '' });
       await Promise.all([first.close(), second.close()]);
+
+      await fixture.purgeAsIfIdle('nestjs_locked');
+      expect(await fixture.count("name LIKE 'key%'")).toBe(0);
     },
     60_000,
   );

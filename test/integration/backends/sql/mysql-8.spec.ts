@@ -2,6 +2,7 @@ import { createConnection } from 'mysql2/promise';
 import { lockTableDdl, markTableDdl } from '../../../../lib/backends/typeorm/index.js';
 import { mysql } from '../../../../lib/backends/sql/mysql/index.js';
 import { mysqlStatements } from '../../../../lib/backends/sql/mysql/mysql.statements.js';
+import { Locker } from '../../../../lib/core/index.js';
 import { describeLockBackend } from '../../../../lib/testing/index.js';
 import { describeOverflowMarker } from '../../../support/fixtures/describe-overflow-marker.js';
 import { startMysql } from '../../../support/servers/mysql-server.js';
@@ -43,6 +44,18 @@ describe('MySQL 8', () => {
       await connection.end();
     }
     expect(failures).toEqual([]);
+  });
+
+  it('works with sql_safe_updates', async () => {
+    const admin = await createConnection(server.url);
+    await admin.query('SET GLOBAL sql_safe_updates = ON');
+    const locker = new Locker(mysql({ url: server.url, table: 'safe_updates', createTable: true }));
+    try {
+      expect(await (await locker.acquire('order')).release()).toEqual({ released: true });
+    } finally {
+      await admin.query('SET GLOBAL sql_safe_updates = OFF');
+      await Promise.all([admin.end(), locker.close()]);
+    }
   });
 
   describeOverflowMarker(async () => {
