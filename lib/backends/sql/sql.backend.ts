@@ -99,8 +99,10 @@ export class SqlBackend implements LockBackend {
       }
       if ((await table.dequeue?.(key, owner)) === true) return;
       // Count all tokens as used, because the real number is unknown.
-      await table.release(key, owner, { used: MAX_TURNS, keepMs: 0 });
+      const params = { used: MAX_TURNS, keepMs: 0 };
+      const released = await table.release(key, owner, params);
       await withdrawWriterMarker(table, key);
+      if (!released) await table.abandonForeign?.(key, owner, params);
     });
   }
 

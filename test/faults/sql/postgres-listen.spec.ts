@@ -107,7 +107,12 @@ describe('postgres: waking waiters', () => {
       for (let round = 0; round < 10; round++) await holder.using('untold', () => undefined);
       await observer.query('SELECT 1');
       expect(notifications).toEqual([]);
-      await measureHandoff('untold', holder, waiter);
+      const lease = await holder.acquire('untold', OPTIONS);
+      // This lease is too short for the queue, so the waiter depends on the shared channel.
+      const waiting = waiter.acquire('untold', { ...OPTIONS, lease: 2_500 });
+      await fixture.untilHasWaiter('untold');
+      await lease.release();
+      await (await waiting).release();
       await observer.query('SELECT 1');
       // The first release notifies because of the wait marker. The waiter's own release may still fall in the grace
       // period.
@@ -240,11 +245,12 @@ describe('postgres: waking waiters', () => {
       const listenState: boolean[] = [];
       const channel = new WakeChannel({
         channel: 'nestjs_locked',
+        ownChannel: 'own',
         // The types of `pg` do not declare unref().
         createClient: () => new Client(bouncer.url) as unknown as PgClient,
         notify: async (payload) => {
           listenState.push(listener.isListening);
-          await notifier.query('SELECT pg_notify($1, $2)', ['nestjs_locked', payload]);
+          await notifier.query('SELECT pg_notify($1, $2)', ['own', payload]);
         },
       });
       const listener = channel.listen('order', () => undefined);

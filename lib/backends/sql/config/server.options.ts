@@ -40,9 +40,11 @@ export interface ServerOwnOptions {
    */
   readonly poolSize?: number | undefined;
   /**
-   * PostgreSQL only: how waiters receive wake-up notifications. With `true` (the default), the backend opens one more
-   * connection and runs `LISTEN` on it. Behind a pooler in transaction mode, set a URL that connects directly to the
-   * server. With `false`, waiters poll.
+   * How waiters learn of a release. With `false`, they poll. With `true` (the default):
+   *
+   * - On PostgreSQL, the backend opens one more connection and runs `LISTEN` on it. Behind a pooler in transaction mode,
+   *   set a URL that connects directly to the server.
+   * - On MySQL and MariaDB, up to two connections of the pool hold session locks (`GET_LOCK`). A URL is not accepted.
    */
   readonly listen?: string | boolean | undefined;
   /** Receives warnings about the server's configuration. Default: `process.emitWarning`. */
@@ -62,11 +64,12 @@ export function createServerDialect(server: Server, options: ServerOwnOptions): 
   if (typeof onWarning !== 'function') throw new LockOptionsError('onWarning', 'must be a function.');
   const settings = { table: validateTableName(table), createTable, poolSize, onWarning };
   if (server.engine !== 'postgres') {
-    const postgresOption =
-      options.schema === undefined ? (options.listen === undefined ? undefined : 'listen') : 'schema';
-    if (postgresOption !== undefined)
-      throw new LockOptionsError(postgresOption, 'is for PostgreSQL only. Remove it for MySQL and MariaDB.');
-    return new MysqlDialect({ ...settings, openPool: server.openPool });
+    if (schema !== undefined)
+      throw new LockOptionsError('schema', 'is for PostgreSQL only. Remove it for MySQL and MariaDB.');
+    // The message omits the value, which may be a URL with a password.
+    if (typeof listen !== 'boolean')
+      throw new LockOptionsError('listen', 'must be true or false on MySQL and MariaDB.');
+    return new MysqlDialect({ ...settings, openPool: server.openPool, listen });
   }
   const validSchema = schema === undefined ? undefined : validateTableName(schema, 'schema');
   return new PostgresDialect({

@@ -19,19 +19,32 @@ import { type Mysql2Pool, MysqlPool } from './mysql.pool.js';
 import { MysqlRunner } from './mysql.runner.js';
 import { lockTableDdl, mysqlMarkDialect, mysqlStatements } from './mysql.statements.js';
 import { MysqlTable } from './mysql.table.js';
+import { sessionLockStatements } from './session-lock.statements.js';
+import { SessionLocks } from './session-locks.js';
 import { getSessionSetup } from './session-setup.js';
 
 const MIN_MYSQL_VERSION = 8;
 const MIN_MARIADB_VERSION = 10.6;
 /** Batches are not tested on older versions of MariaDB. */
 const MIN_BATCH_VERSION = 10.11;
+/** How many connections may hold session locks, and how many must remain: one for holders, and one for other work. */
+const MAX_SESSIONS = 2;
+const MIN_SHARED_CONNECTIONS = 2;
 
 const CREATE_TABLE_ERRORS = { forbidden: ['ER_TABLEACCESS_DENIED_ERROR'], existing: [] };
 
-/**
- * The dialect for MySQL and MariaDB. It uses a small dedicated mysql2 pool. These servers have no notifications, so
- * waiters poll.
- */
+interface MysqlSettings extends ServerSettings<Mysql2Pool> {
+  /** Whether session locks wake the waiters. Otherwise they poll. */
+  readonly listen: boolean;
+}
+
+interface ServerFeatures {
+  readonly isMariadb: boolean;
+  readonly hasBatches: boolean;
+  readonly hasSessionLocks: boolean;
+}
+
+/** The dialect for MySQL and MariaDB. It uses a small dedicated mysql2 pool. */
 export class MysqlDialect implements Dialect {
   /** MariaDB uses this name too, because the table is the same and the fencing tokens are comparable. */
   readonly name = 'mysql';
@@ -40,7 +53,7 @@ export class MysqlDialect implements Dialect {
   readonly #table: string;
   readonly #markTable: string;
 
-  constructor(private readonly settings: ServerSettings<Mysql2Pool>) {
+  constructor(private readonly settings: MysqlSettings) {
     this.#table = quoteIdentifier('mysql', settings.table);
     this.#markTable = quoteIdentifier('mysql', markTableName(settings.table));
   }
@@ -64,17 +77,23 @@ export class MysqlDialect implements Dialect {
       rowsAsArray: false,
     });
     const pool = new MysqlPool(driverPool, timeoutMs);
-    const checked = this.#checkServer(pool).then((version) => supportsBatches(pool, version));
-    const hasBatches = await closeOnError(checked, () => pool.close());
+    const checked = this.#checkServer(pool).then((version) => detectFeatures(pool, version));
+    return this.#createLockTable(pool, timeoutMs, await closeOnError(checked, () => pool.close()));
+  }
+
+  #createLockTable(pool: MysqlPool, timeoutMs: number, features: ServerFeatures): LockTable {
+    const { poolSize, listen } = this.settings;
     const scheduler = new ConnectionScheduler(poolSize, timeoutMs);
-    const batches = hasBatches ? new MariadbBatches(pool, scheduler, this.#table) : undefined;
-    const runner = new MysqlRunner(pool, scheduler);
-    return new MysqlTable(
-      mysqlStatements(this.#table, this.#markTable),
-      runner,
-      this.#createMarkTable(pool, runner),
-      batches,
+    const batches = features.hasBatches ? new MariadbBatches(pool, scheduler, this.#table) : undefined;
+    const runner = new MysqlRunner((priority, text, values, hasWaited) =>
+      scheduler.run(priority, () => pool.execute(text, values), hasWaited),
     );
+    const limit = listen && features.hasSessionLocks ? Math.min(MAX_SESSIONS, poolSize - MIN_SHARED_CONNECTIONS) : 0;
+    const sessions = new SessionLocks(pool, scheduler, sessionLockStatements(features.isMariadb), limit);
+    // If the server is at its connection limit, the retry can then use the connection of a session.
+    pool.onConnectError = () => sessions.suspend();
+    const sql = mysqlStatements(this.#table, this.#markTable);
+    return new MysqlTable(pool, sql, runner, this.#createMarkTable(pool, runner), sessions, batches);
   }
 
   #createMarkTable(pool: MysqlPool, runner: MysqlRunner): MarkTable {
@@ -131,11 +150,20 @@ export class MysqlDialect implements Dialect {
   }
 }
 
-async function supportsBatches(pool: MysqlPool, version: string): Promise<boolean> {
-  if (!/mariadb/i.test(version) || isOlder(version, MIN_BATCH_VERSION)) return false;
-  const { result } = await pool.execute('SELECT @@binlog_format', []);
-  // With statement-based replication, MariaDB logs a warning for every INSERT … SELECT … ON DUPLICATE KEY.
-  return (result as [[string]])[0][0] !== 'STATEMENT';
+async function detectFeatures(pool: MysqlPool, version: string): Promise<ServerFeatures> {
+  const isMariadb = /mariadb/i.test(version);
+  // With statement-based replication, the server logs a warning for every write that calls GET_LOCK, and MariaDB for
+  // every INSERT … SELECT … ON DUPLICATE KEY.
+  const logsStatements = await pool.execute('SELECT @@binlog_format', []).then(
+    ({ result }) => (result as [[string]])[0][0] === 'STATEMENT',
+    (error: unknown) => {
+      // MySQL has deprecated the variable, and a compatible server may not have it.
+      if (diagnoseMysql(error).kind !== 'permanent') throw error;
+      return false;
+    },
+  );
+  const hasBatches = isMariadb && !isOlder(version, MIN_BATCH_VERSION) && !logsStatements;
+  return { isMariadb, hasBatches, hasSessionLocks: !logsStatements };
 }
 
 /** Compares the major and minor version. For example, "10.11.16-MariaDB" is older than 11, but not older than 10.6. */

@@ -19,7 +19,13 @@ export interface GivenMysqlPool {
  * - `pool`: the application's mysql2 pool. The backend only copies its connection options, and opens a small dedicated
  *   pool to the same server.
  */
-export type MysqlOptions = Omit<ServerOwnOptions, 'schema' | 'listen'> & ServerSource<GivenMysqlPool>;
+export type MysqlOptions = Omit<ServerOwnOptions, 'schema' | 'listen'> & {
+  /**
+   * With `true` (the default), a session lock (`GET_LOCK`) wakes the next waiter. Up to two connections of the pool hold
+   * such locks. With `false`, waiters poll. Use that behind a proxy that shares server connections between clients.
+   */
+  readonly listen?: boolean | undefined;
+} & ServerSource<GivenMysqlPool>;
 
 /** Implements `mysql()` for an already loaded driver. */
 export function openMysql(options: MysqlOptions, mysql2: Mysql2): LockBackend {

@@ -4,6 +4,7 @@ import type { SentAt } from '../table/lock-table.js';
 import { ConnectionMonitor } from '../pool/connection-monitor.js';
 import { CLOSE_TIMEOUT_MS } from '../pool/server.js';
 import { markAsUnsent } from '../pool/known-outcomes.js';
+import { unwrapDriverError } from '../../../sql-common/diagnosis.js';
 import { diagnoseMysql } from '../../../sql-common/mysql.diagnosis.js';
 
 /** Matches the statements that return rows: queries and MariaDB batches. */
@@ -14,6 +15,8 @@ export interface Mysql2Pool {
   getConnection(callback: (error: Error | null, connection: DriverConnection) => void): void;
   end(callback: (error?: Error | null) => void): void;
 }
+
+type ConnectionCallback = Parameters<Mysql2Pool['getConnection']>[0];
 
 interface DriverConnection {
   execute(
@@ -26,7 +29,12 @@ interface DriverConnection {
   release(): void;
   /** Removes the connection from the pool. The socket stays open until the server closes its side. */
   destroy(): void;
-  readonly stream: { readonly destroyed: boolean; destroy(): void };
+  readonly stream: { readonly destroyed: boolean; readonly writable: boolean; destroy(): void };
+}
+
+/** Keeps the connection of a statement for later statements, until {@link MysqlPool.unpin}. It starts empty. */
+export interface PinnedConnection {
+  connection?: DriverConnection;
 }
 
 /**
@@ -36,6 +44,8 @@ interface DriverConnection {
 export class MysqlPool {
   /** A statement that each connection runs once, before its next statement. */
   sessionSetup: string | undefined;
+  /** Called if a statement gets no working connection. */
+  onConnectError: (() => void) | undefined;
   readonly #setUpConnections = new WeakSet<DriverConnection>();
   readonly #connections = new Set<DriverConnection>();
   readonly #monitor: ConnectionMonitor;
@@ -54,21 +64,29 @@ export class MysqlPool {
    *
    * This method has its own timer, because mysql2's timeout does not cover the prepare step. mysql2 would also keep an
    * unresponsive connection in the pool, where it would block the next statement.
+   *
+   * @param blockMs how long the statement is meant to wait in the server, in addition to the timeout
    */
-  execute(sql: string, values: readonly unknown[]): Promise<{ readonly result: unknown; readonly sent: SentAt }> {
+  execute(
+    sql: string,
+    values: readonly unknown[],
+    pinned?: PinnedConnection,
+    blockMs = 0,
+  ): Promise<{ readonly result: unknown; readonly sent: SentAt }> {
     return new Promise((resolve, reject) => {
       let connection: DriverConnection | undefined;
       let isTimedOut = false;
       const { timeoutMs } = this.#monitor;
-      const cancelTimeout = startWatchdog(timeoutMs, () => {
+      const cancelTimeout = startWatchdog(timeoutMs + blockMs, () => {
         isTimedOut = true;
         if (connection) this.#destroy(connection);
         const error = createTimeoutError('statement', timeoutMs);
         reject(connection ? error : markAsUnsent(error));
       });
-      this.#getConnection((connectError, acquired) => {
+      const onConnection: ConnectionCallback = (connectError, acquired) => {
         if (connectError) {
           cancelTimeout();
+          this.onConnectError?.();
           reject(markAsUnsent(connectError));
           return;
         }
@@ -77,6 +95,7 @@ export class MysqlPool {
           return;
         }
         connection = acquired;
+        if (pinned) pinned.connection = acquired;
         this.#track(acquired);
         const sent = this.#monitor.recordSend(acquired);
         this.#send(acquired, sql, values, (error, result) => {
@@ -84,7 +103,8 @@ export class MysqlPool {
           cancelTimeout();
           // After a failover, this connection may point to a read-only replica. Only a new connection reaches the new
           // primary.
-          if (error && diagnoseMysql(error).kind === 'connection') this.#destroy(acquired);
+          if (error && isConnectionFailure(error, blockMs)) this.#destroy(acquired);
+          else if (pinned) this.#monitor.recordReply(acquired);
           else this.#release(acquired);
           if (error) {
             reject(error);
@@ -92,8 +112,21 @@ export class MysqlPool {
           }
           resolve({ result, sent });
         });
-      });
+      };
+      if (pinned?.connection) onConnection(null, pinned.connection);
+      else this.#getConnection(onConnection);
     });
+  }
+
+  /** Whether a pinned connection is open, and can be trusted. */
+  isUsable({ connection }: PinnedConnection): boolean {
+    return connection?.stream.writable === true && !this.#monitor.isSuspect(connection);
+  }
+
+  /** Returns a pinned connection to the pool, or destroys it. */
+  unpin({ connection }: PinnedConnection, isReusable: boolean): void {
+    if (isReusable) connection?.release();
+    else if (connection) this.#destroy(connection);
   }
 
   /** Closes the connections gracefully, and destroys the sockets if the server does not respond in time. */
@@ -133,7 +166,7 @@ export class MysqlPool {
   }
 
   /** Gets a connection from the pool. It replaces suspect connections on the way, and pings an idle one. */
-  #getConnection(callback: Parameters<Mysql2Pool['getConnection']>[0]): void {
+  #getConnection(callback: ConnectionCallback): void {
     this.pool.getConnection((error, connection) => {
       if (error) callback(error, connection);
       else if (this.#monitor.isSuspect(connection)) {
@@ -181,6 +214,12 @@ export class MysqlPool {
     connection.stream.destroy();
     this.#connections.delete(connection);
   }
+}
+
+/** On MySQL, ER_QUERY_TIMEOUT is the normal end of a statement that blocks. */
+function isConnectionFailure(error: Error, blockMs: number): boolean {
+  if (blockMs > 0 && unwrapDriverError(error).code === 'ER_QUERY_TIMEOUT') return false;
+  return diagnoseMysql(error).kind === 'connection';
 }
 
 /** Has the code of mysql2's own timeout, so that it is diagnosed as a connection failure. */

@@ -15,8 +15,12 @@ import {
 import { maintenanceStatements, rowColumns, snapshotColumns } from '../table/common.statements.js';
 import { sqlTag } from '../table/statement.js';
 import { MAX_LENGTH_IF_RESERVED } from './owner-column.js';
+import { LOCK_TERM, UNLOCK_TERM } from './session-lock.statements.js';
 
 const sql = sqlTag('?');
+
+/** The result of `handOff` if a waiter has got the key. */
+export const HANDED_OFF = 2n;
 
 /** The server's clock in µs and ms since the epoch. It uses UTC, so the session's time zone has no effect. */
 const NOW_US = `TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))`;
@@ -94,6 +98,25 @@ export function mysqlStatements(table: string, markTable: string) {
   expires_at = :expiresAt + 0 * LAST_INSERT_ID(1),
   owner = ${ownerAfterSwapSql(':owner', NOW)}${assignments}
 WHERE l.name = :key AND owner = :expectedOwner AND expires_at = :expectedExpiresAt`;
+  const acquireParams = ['key', 'name', 'entry', 'turns', 'leaseMs', 'maxLength', 'isAdmitted'] as const;
+  const acquire = (lock = ''): string => `UPDATE ${table} SET
+  first_token = IF(${isFree}, LAST_INSERT_ID(${nextToken}), first_token + 0 * LAST_INSERT_ID(IF(${HOLDER} = :name, first_token, 1))),
+  last_token = IF(${isFree}, ${nextToken} + :turns - 1, IF(${HOLDER} = :name, GREATEST(last_token, first_token + :turns - 1), last_token))${lock},
+  owner = IF(${HOLDER} = :name, owner, IF(${isFree}, CONCAT(${toAscii(':entry')}, ${queueAfterAcquire}), CONCAT(owner, ${toAscii(':entry')}))),
+  wanted_until = IF(expires_at = 0, ${graceMarker}, IF(:isAdmitted = 1, GREATEST(wanted_until, 0), wanted_until)),
+  expires_at = IF(${isFree} OR ${HOLDER} = :name, ${extendedExpiry}, expires_at)
+WHERE name = :key AND (${isFree} OR ${HOLDER} = :name OR (owner LIKE '%${ENTRY_END}' AND LOCATE(:entry, owner) = 0 AND CHAR_LENGTH(owner) <= :maxLength
+  AND (:isAdmitted = 1 OR NOT ${isReserved('owner')})))`;
+  const handOffParams = ['key', 'name', 'entry', 'used', 'again'] as const;
+  const hasNoQueue = 'owner = :entry';
+  const handOff = (unlock = '', lock = ''): string => `UPDATE ${table} SET
+  last_token = IF(${hasNoQueue}, LEAST(last_token, first_token + :used - 1), ${handoffToken} + ${MAX_TURNS - 1})${unlock},
+  first_token = IF(${hasNoQueue}, first_token, ${handoffToken}),
+  expires_at = IF(${hasNoQueue}, 0, ${NOW} + ${PROVISIONAL_GRANT_MS}${lock}),
+  wanted_until = LEAST(wanted_until, 0 * LAST_INSERT_ID(IF(${hasNoQueue}, 1, ${String(HANDED_OFF)}))),
+  owner = IF(${hasNoQueue}, NULL, IF(${isReserved(QUEUE)}, ${QUEUE}, CONCAT(REPLACE(${QUEUE}, :again, ''), ${toAscii(':again')})))
+WHERE name = :key AND ${HOLDER} = :name AND expires_at > ${NOW}
+  AND IF(${hasNoQueue}, wanted_until = 0, wanted_until <= ${NOW} + ${MARKER_GRACE_MS})`;
   return {
     /**
      * Fast path of `acquire`, which on MariaDB spends more time on its long expressions than on the row. It acquires a
@@ -127,14 +150,10 @@ ON DUPLICATE KEY UPDATE
      * The last assignment reads `owner` after it was assigned. For a grant, its condition is true with both the old and
      * the new value.
      */
-    acquire: sql('key', 'name', 'entry', 'turns', 'leaseMs', 'maxLength', 'isAdmitted')`UPDATE ${table} SET
-  first_token = IF(${isFree}, LAST_INSERT_ID(${nextToken}), first_token + 0 * LAST_INSERT_ID(IF(${HOLDER} = :name, first_token, 1))),
-  last_token = IF(${isFree}, ${nextToken} + :turns - 1, IF(${HOLDER} = :name, GREATEST(last_token, first_token + :turns - 1), last_token)),
-  owner = IF(${HOLDER} = :name, owner, IF(${isFree}, CONCAT(${toAscii(':entry')}, ${queueAfterAcquire}), CONCAT(owner, ${toAscii(':entry')}))),
-  wanted_until = IF(expires_at = 0, ${graceMarker}, IF(:isAdmitted = 1, GREATEST(wanted_until, 0), wanted_until)),
-  expires_at = IF(${isFree} OR ${HOLDER} = :name, ${extendedExpiry}, expires_at)
-WHERE name = :key AND (${isFree} OR ${HOLDER} = :name OR (owner LIKE '%${ENTRY_END}' AND LOCATE(:entry, owner) = 0 AND CHAR_LENGTH(owner) <= :maxLength
-  AND (:isAdmitted = 1 OR NOT ${isReserved('owner')})))`,
+    acquire: sql(...acquireParams)`${acquire()}`,
+
+    /** `acquire`, which also takes the session lock `lockName` if it matches the row. */
+    acquireAndLock: sql(...acquireParams, 'lockName')`${acquire(` + ${LOCK_TERM}`)}`,
 
     /**
      * Acquires a free key for the first shared holder, unless a waiting writer has priority. Returns the first token,
@@ -215,16 +234,14 @@ WHERE name = :key AND owner = :entry AND wanted_until = 0 AND expires_at > ${NOW
      * other process can jump the queue. The new tokens start after those that the holder used. `again` is a queue entry
      * to append, or ''. It is not appended if an overflow marker reserves the room. The handoff keeps that marker.
      *
-     * It matches no row if the queue is empty. A wait marker also prevents the handoff, so that waiters outside the
-     * queue are not starved.
+     * Returns `HANDED_OFF`. If the queue is empty, it acts like `free` instead. A wait marker prevents both, so that
+     * waiters outside the queue are not starved.
      */
-    handOff: sql('key', 'name', 'entry', 'used', 'again')`UPDATE ${table} SET
-  last_token = ${handoffToken} + ${MAX_TURNS - 1},
-  first_token = ${handoffToken},
-  expires_at = ${NOW} + ${PROVISIONAL_GRANT_MS},
-  wanted_until = LEAST(wanted_until, 0 * LAST_INSERT_ID(1)),
-  owner = IF(${isReserved(QUEUE)}, ${QUEUE}, CONCAT(REPLACE(${QUEUE}, :again, ''), ${toAscii(':again')}))
-WHERE name = :key AND ${HOLDER} = :name AND owner <> :entry AND wanted_until <= ${NOW} + ${MARKER_GRACE_MS} AND expires_at > ${NOW}`,
+    handOff: sql(...handOffParams)`${handOff()}`,
+
+    /** `handOff`, which also releases the session's locks. With a handoff, it takes `lockName` for the entry `again`. */
+    handOffAndUnlock: sql(...handOffParams, 'lockName')`
+${handOff(` + ${UNLOCK_TERM}`, ` + IF(:again = '', 0, ${LOCK_TERM})`)}`,
 
     /**
      * Releases the key without a handoff, and keeps it blocked for `keepMs`. It erases the queue, and writes a writer's

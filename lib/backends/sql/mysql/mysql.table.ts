@@ -1,57 +1,54 @@
 import { systemClock } from '../../../core/util/clock.js';
-import { RowChangedError } from '../../../sql-common/diagnosis.js';
+import { ExpiringMap } from '../../../core/util/expiring-map.js';
 import { ContendedKeys } from '../pool/contended-keys.js';
 import { markAsPartlyApplied } from '../pool/known-outcomes.js';
-import type { Priority } from '../pool/connection-scheduler.js';
-import { PURGE_IDLE_MS, ENTRY_END } from '../table/lock-row.js';
-import {
-  createGrant,
-  type Grant,
-  type HolderColumns,
-  type Listener,
-  type LockTable,
-  type HolderUpdate,
-  type ReleaseParams,
-  type ReleaseResult,
-  type RowStatus,
-  type SentAt,
-  type RowSnapshot,
-  type WaitMarker,
+import { ENTRY_END, MARKER_GRACE_MS } from '../table/lock-row.js';
+import type {
+  Grant,
+  Listener,
+  LockTable,
+  ReleaseParams,
+  ReleaseResult,
+  RowStatus,
+  SentAt,
+  WaitMarker,
+  WakeCallback,
 } from '../table/lock-table.js';
 import type { MarkTable } from '../marks/mark.table.js';
 import { capMarkerForRow, MARKER_TTL_MS } from '../waiting/poll-schedule.js';
-import { countWaitersAhead, hasQueue } from '../table/queue.js';
-import { parseRow, parseSnapshot } from '../table/common.statements.js';
+import { countWaitersAhead, findEntryAhead, hasQueue, JOINED_ROW_TTL_MS } from '../table/queue.js';
+import { parseRow } from '../table/common.statements.js';
 import type { Columns } from '../table/statement.js';
 import type { MariadbBatches } from './mariadb.batches.js';
-import type { MysqlRunner } from './mysql.runner.js';
-import type { mysqlStatements } from './mysql.statements.js';
+import type { MysqlPool } from './mysql.pool.js';
+import { type MysqlRunner, parseGrant, type UpdateResult } from './mysql.runner.js';
+import { MAX_ACQUIRE_ATTEMPTS, MysqlSharedTable } from './mysql.shared-table.js';
+import { HANDED_OFF, type mysqlStatements } from './mysql.statements.js';
 import { OverflowWaiters } from './overflow-waiters.js';
-import {
-  toOwnerColumn,
-  isHashed,
-  exceedsOwnerColumn,
-  toHolderListKey,
-  toShortName,
-  MAX_LENGTH_TO_JOIN,
-} from './owner-column.js';
+import { toShortName, MAX_LENGTH_TO_JOIN } from './owner-column.js';
+import { toSessionLockName } from './session-lock.statements.js';
+import type { SessionLocks } from './session-locks.js';
 
-/** A key without a row needs two attempts, or three if its owner changes in between. */
-const MAX_ACQUIRE_ATTEMPTS = 3;
-/** MySQL has no notifications, so waiters poll. */
-const NOOP_LISTENER: Listener = { isListening: false, close: () => undefined };
+type Statements = ReturnType<typeof mysqlStatements>;
+type AcquireParams = Parameters<Statements['acquire']['bind']>[0] & { readonly name: string };
 
 /** The lock table on MySQL or MariaDB. Every statement is its own transaction. */
-export class MysqlTable implements LockTable {
+export class MysqlTable extends MysqlSharedTable implements LockTable {
   readonly #contendedKeys = new ContendedKeys();
   readonly #overflow = new OverflowWaiters();
+  /** By owner, the row that a queued waiter's attempt has just read. It replaces the waiter's first poll. */
+  readonly #joinedRows = new ExpiringMap<RowStatus | undefined>();
 
   constructor(
-    private readonly sql: ReturnType<typeof mysqlStatements>,
-    private readonly runner: MysqlRunner,
-    readonly marks: MarkTable,
+    private readonly pool: MysqlPool,
+    sql: Statements,
+    runner: MysqlRunner,
+    marks: MarkTable,
+    private readonly sessions: SessionLocks,
     private readonly batches?: MariadbBatches,
-  ) {}
+  ) {
+    super(sql, runner, marks);
+  }
 
   async acquire(
     key: string,
@@ -81,16 +78,28 @@ export class MysqlTable implements LockTable {
     for (let attempt = 0; attempt < MAX_ACQUIRE_ATTEMPTS; attempt++) {
       // If `take` has just failed, a caller that will not join the queue only needs to read the row.
       const skipsAcquire = attempt === 0 && isUncontended && !joinsQueue;
-      const result = skipsAcquire ? undefined : await this.runner.update('acquirer', this.sql.acquire, params);
-      if (result && result.id > 1n) return createGrant(result.id, result.sent, turns, leaseMs);
+      const result = skipsAcquire ? undefined : await this.#attempt(owner, params, joinsQueue);
+      const grant = result && parseGrant(result, turns, leaseMs);
+      if (grant) return grant;
       const hasJoined = result?.id === 1n;
-      const { row } = await this.runner.select('acquirer', this.sql.readStatus, { key }).catch((error: unknown) => {
-        throw hasJoined ? markAsPartlyApplied(error) : error;
-      });
+      const { row } = await this.#getRunner(owner)
+        .select('acquirer', this.sql.readStatus, { key })
+        .catch((error: unknown) => {
+          throw hasJoined ? markAsPartlyApplied(error) : error;
+        });
       if (row === undefined) await this.runner.update('acquirer', this.sql.insertFreeRow, { key });
       // Report a row that another owner holds. Otherwise retry: the key has become free, or it was already granted to
       // this owner, for example by an attempt whose reply was lost.
-      else if (!getOwnerColumn(row).startsWith(entry) && Number(row.remainingMs) > 0) return parseRow(row);
+      else if (!getOwnerColumn(row).startsWith(entry) && Number(row.remainingMs) > 0) {
+        const status = parseRow(row);
+        if (joinsQueue)
+          this.#joinedRows.set(
+            owner,
+            addQueuePosition(status, name, getOwnerColumn(row)),
+            systemClock.mono() + JOINED_ROW_TTL_MS,
+          );
+        return status;
+      }
     }
     return undefined;
   }
@@ -107,20 +116,23 @@ export class MysqlTable implements LockTable {
     { first, used, keepMs, again }: ReleaseParams,
   ): Promise<ReleaseResult | undefined> {
     const name = toShortName(owner);
-    const entry = name + ENTRY_END;
-    const handOff = async (): Promise<boolean> => {
-      const params = { key, name, entry, used, again: again === undefined ? '' : toShortName(again) + ENTRY_END };
-      return (await this.runner.update('holder', this.sql.handOff, params)).id === 1n;
-    };
-    if (keepMs <= 0) {
-      if (this.#contendedKeys.has(key) && (await handOff())) return { hasWaiters: false, isHandedOff: true };
-      if (await this.#free(key, entry, used, first)) return { hasWaiters: false };
-      // Try this even if the handoff above failed: a waiter may have joined since then, and `release` would erase its
-      // entry.
-      if (await handOff()) return { hasWaiters: false, isHandedOff: true };
+    try {
+      if (keepMs <= 0) {
+        const isUncontended = !this.#contendedKeys.has(key) && !this.sessions.has(owner);
+        if (isUncontended && (await this.#free(key, name + ENTRY_END, used, first))) return { hasWaiters: false };
+        const { id } = await this.#handOff(key, owner, used, again);
+        if (id === HANDED_OFF) {
+          this.#contendedKeys.add(key);
+          return { hasWaiters: false, isHandedOff: true };
+        }
+        if (id !== 0n) return { hasWaiters: false };
+      }
+      const params = { key, name, used, keepMs: Math.ceil(keepMs) };
+      const { id } = await this.#getRunner(owner).update('holder', this.sql.release, params);
+      return id === 0n ? undefined : { hasWaiters: id === 2n };
+    } finally {
+      this.sessions.end(owner);
     }
-    const { id } = await this.runner.update('holder', this.sql.release, { key, name, used, keepMs: Math.ceil(keepMs) });
-    return id === 0n ? undefined : { hasWaiters: id === 2n };
   }
 
   async readStatus(key: string): Promise<RowStatus | undefined> {
@@ -131,14 +143,15 @@ export class MysqlTable implements LockTable {
   async waitExclusive(key: string, marker: WaitMarker, owner?: string): Promise<RowStatus | undefined> {
     const startedAt = systemClock.mono();
     this.#contendedKeys.add(key);
-    const { row: columns } = await this.runner.select('acquirer', this.sql.readStatus, { key });
+    const joinedRow = owner !== undefined && this.#joinedRows.take(owner);
+    if (joinedRow) return joinedRow;
+    const { row: columns } = await this.#getRunner(owner).select('acquirer', this.sql.readStatus, { key });
     const row = columns && parseRow(columns);
     if (columns === undefined || row === undefined || row.remainingMs <= 0) return undefined;
     const names = getOwnerColumn(columns);
     if (owner !== undefined && hasQueue(names)) {
       const name = toShortName(owner);
-      const waitersAhead = countWaitersAhead(name, names);
-      if (names.includes(name)) return waitersAhead < 0 ? undefined : { ...row, waitersAhead };
+      if (names.includes(name)) return addQueuePosition(row, name, names);
       // The TTL of a polling waiter's marker includes the time that it has waited.
       const beforeMs = marker.ttlMs - MARKER_TTL_MS;
       const afterMs = Math.ceil(beforeMs + systemClock.mono() - startedAt);
@@ -146,84 +159,29 @@ export class MysqlTable implements LockTable {
       const step = this.#overflow.nextStep(owner, poll);
       if (step === 'join') return undefined;
       if (step === 'writeOverflowMarker')
-        await this.runner.update('acquirer', this.sql.waitForRoom, { key, waitedMs: afterMs });
+        await this.#getRunner(owner).update('acquirer', this.sql.waitForRoom, { key, waitedMs: afterMs });
       // The oldest waiter polls as often as the second in the queue. The others poll as they do behind an older marker.
       if (step === 'waitBehind') return { ...row, wantedMs: Infinity };
       if (step !== 'writeWaitMarker') return { ...row, waitersAhead: 1 };
     }
     const { ttlMs, refreshBelowMs } = capMarkerForRow(row, marker);
     if (row.wantedMs >= refreshBelowMs && row.isWriterWaiting) return row;
-    return (await this.runner.update('acquirer', this.sql.waitExclusive, { key, ttlMs: Math.ceil(ttlMs) })).id === 1n
+    const params = { key, ttlMs: Math.ceil(ttlMs) };
+    return (await this.#getRunner(owner).update('acquirer', this.sql.waitExclusive, params)).id === 1n
       ? row
       : undefined;
   }
 
   async dequeue(key: string, owner: string): Promise<boolean> {
     const delimited = ENTRY_END + toShortName(owner) + ENTRY_END;
-    return (await this.runner.update('acquirer', this.sql.dequeue, { key, delimited })).id === 1n;
+    const { id } = await this.#getRunner(owner).update('acquirer', this.sql.dequeue, { key, delimited });
+    // Otherwise the key may have been handed to this owner, and the release that follows ends the session.
+    if (id === 1n) this.sessions.end(owner);
+    return id === 1n;
   }
 
-  async acquireShared(
-    key: string,
-    owner: string,
-    turns: number,
-    leaseMs: number,
-    yieldsToWriters: boolean,
-  ): Promise<Grant | RowSnapshot | undefined> {
-    // Two holders do not fit in the `owner` column and need the marks table. Check for that table before the first
-    // grant.
-    await this.marks.ready();
-    const params = { key, name: owner, turns, leaseMs: Math.ceil(leaseMs), yieldsToWriters: Number(yieldsToWriters) };
-    for (let attempt = 0; attempt < MAX_ACQUIRE_ATTEMPTS; attempt++) {
-      const result =
-        (await this.runner.grant(this.sql.acquireShared, params, leaseMs)) ??
-        (await this.readSnapshot(key, 'acquirer'));
-      if (result) return result;
-      await this.runner.update('acquirer', this.sql.insertFreeRow, { key });
-    }
-    return undefined;
-  }
-
-  async readSnapshot(key: string, priority: Priority): Promise<RowSnapshot | undefined> {
-    await this.marks.ready();
-    const { row, sent } = await this.runner.select(priority, this.sql.readSnapshot, {
-      key,
-      markKey: toHolderListKey(key),
-    });
-    if (row === undefined) return undefined;
-    const column = String(row.owner);
-    const owner = isHashed(column) ? String(row.holders) : column;
-    // Under READ UNCOMMITTED, the read may see an update in only one of the two tables.
-    if (toOwnerColumn(owner) !== column) throw new RowChangedError();
-    return { ...parseSnapshot(row, sent, owner), hasOverflowRow: row.holders !== null };
-  }
-
-  async swapHolders(
-    key: string,
-    snapshot: RowSnapshot,
-    { owner, expiresAt, turns }: HolderUpdate,
-    priority: Priority,
-  ): Promise<boolean> {
-    const expected = { key, expectedOwner: toOwnerColumn(snapshot.owner), expectedExpiresAt: snapshot.expiresAt };
-    const params = { ...expected, owner: toOwnerColumn(owner), expiresAt, turns };
-    if (!exceedsOwnerColumn(owner)) return (await this.runner.update(priority, this.sql.swapHolders, params)).id === 1n;
-    const mark = { markKey: toHolderListKey(key), holders: owner, markEndsAt: expiresAt + PURGE_IDLE_MS };
-    // The statement below joins the overflow row, so that row must exist first.
-    if (snapshot.hasOverflowRow !== true) await this.marks.replace(mark.markKey, undefined, '', PURGE_IDLE_MS);
-    return (await this.runner.update(priority, this.sql.swapOverflowHolders, { ...params, ...mark })).id === 1n;
-  }
-
-  async waitShared(key: string, { owner }: HolderColumns, ttlMs: number): Promise<boolean> {
-    const params = { key, expectedOwner: toOwnerColumn(owner), ttlMs: Math.ceil(ttlMs) };
-    return (await this.runner.update('acquirer', this.sql.waitShared, params)).id === 1n;
-  }
-
-  async expireWriterMarker(key: string, graceMs: number): Promise<void> {
-    await this.runner.update('acquirer', this.sql.expireWriterMarker, { key, graceMs });
-  }
-
-  listen(): Listener {
-    return NOOP_LISTENER;
+  listen(_key: string, wake: WakeCallback, owner?: string): Listener {
+    return this.sessions.listen(wake, owner);
   }
 
   async purge(after: string): Promise<string | undefined> {
@@ -238,7 +196,38 @@ export class MysqlTable implements LockTable {
   }
 
   async close(): Promise<void> {
-    await this.runner.close();
+    this.sessions.suspend();
+    await this.pool.close();
+  }
+
+  #getRunner(owner = ''): MysqlRunner {
+    return this.sessions.getRunner(owner) ?? this.runner;
+  }
+
+  async #attempt(owner: string, params: AcquireParams, joinsQueue: boolean): Promise<UpdateResult> {
+    const write = (runner: MysqlRunner) =>
+      runner.update('acquirer', this.sql.acquireAndLock, { ...params, lockName: toSessionLockName(params.name) });
+    const result = joinsQueue ? await this.sessions.lock(owner, write) : undefined;
+    return result ?? (await this.#getRunner(owner).update('acquirer', this.sql.acquire, params));
+  }
+
+  async #handOff(key: string, owner: string, used: number, again: string | undefined): Promise<UpdateResult> {
+    const name = toShortName(owner);
+    const nextName = again === undefined ? '' : toShortName(again);
+    const params = {
+      key,
+      name,
+      entry: name + ENTRY_END,
+      used,
+      again: nextName && nextName + ENTRY_END,
+      lockName: toSessionLockName(nextName),
+    };
+    const result = await this.sessions.unlock(
+      owner,
+      (runner) => runner.update('holder', this.sql.handOffAndUnlock, params),
+      ({ id }) => (id === HANDED_OFF ? again : undefined),
+    );
+    return result ?? (await this.runner.update('holder', this.sql.handOff, params));
   }
 
   async #free(key: string, entry: string, used: number, first: bigint | undefined): Promise<boolean> {
@@ -246,6 +235,15 @@ export class MysqlTable implements LockTable {
     if (hasWaited && (await this.batches.free(key, entry, first, used))) return true;
     return (await this.runner.update('holder', this.sql.free, { key, entry, used }, hasWaited)).id === 1n;
   }
+}
+
+/** Returns `undefined` unless `name` is waiting in the queue `names`. */
+function addQueuePosition(row: RowStatus, name: string, names: string): RowStatus | undefined {
+  const entryAhead = findEntryAhead(name, names);
+  if (entryAhead === undefined) return undefined;
+  // With a live wait marker, the next release erases the queue, and all waiters compete for the key.
+  const keepsOrder = row.wantedMs <= MARKER_GRACE_MS;
+  return { ...row, waitersAhead: countWaitersAhead(name, names), entryAhead: keepsOrder ? entryAhead : undefined };
 }
 
 function getOwnerColumn(row: Columns<'owner'>): string {

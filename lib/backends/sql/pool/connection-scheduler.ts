@@ -41,6 +41,20 @@ export class ConnectionScheduler {
     }
   }
 
+  /**
+   * Sets a connection aside as an `acquirer`, if one is free now.
+   *
+   * @returns a function that ends the reservation
+   */
+  tryReserve(): (() => void) | undefined {
+    if (this.hasBacklog('acquirer') || !this.#hasCapacity('acquirer')) return undefined;
+    this.#busy.acquirer++;
+    return () => {
+      this.#busy.acquirer--;
+      this.#startNext();
+    };
+  }
+
   /** Whether statements of this priority are waiting for a connection. */
   hasBacklog(priority: Priority): boolean {
     return this.#waiting[priority].head !== undefined;

@@ -11,6 +11,7 @@ import { buildHiddenTableQuery, ROW_SECURITY_ADVICE } from '../../../sql-common/
 import { type PgClient, type PgPool, PostgresPool, PreparedStatements, TYPE_PARSERS } from './postgres.pool.js';
 import { lockTableDdl, postgresMarkDialect, postgresStatements } from './postgres.statements.js';
 import { PostgresTable } from './postgres.table.js';
+import { ProcessChannel } from './process-channel.js';
 import { WakeChannel } from './wake-channel.js';
 
 const MIN_VERSION = 13;
@@ -33,6 +34,8 @@ export class PostgresDialect implements Dialect {
   readonly diagnose = diagnosePostgres;
   readonly #table: string;
   readonly #markTable: string;
+  /** It outlives an open table, because a hold can be released after the table was closed and reopened. */
+  readonly #ownChannel = new ProcessChannel();
 
   constructor(private readonly settings: PostgresSettings) {
     this.#table = quoteIdentifier('postgres', settings.schema, settings.table);
@@ -59,14 +62,17 @@ export class PostgresDialect implements Dialect {
     const scheduler = new ConnectionScheduler(poolSize, pool.timeoutMs);
     const sql = postgresStatements(this.#table, canNotify);
     const prepared = new PreparedStatements(pool);
+    const ownChannel = this.#ownChannel.name;
     const wakeChannel = new WakeChannel({
       channel: table,
+      ownChannel,
       createClient: listen === false || !canNotify ? undefined : () => this.#createListenClient(pool),
       onConnectError: this.#createListenErrorHandler(),
       onGiveUp: () => this.settings.onWarning(NO_NOTIFICATIONS_WARNING),
-      notify: (payload) => scheduler.run('acquirer', () => prepared.run(sql.notify, { channel: table, payload })),
+      notify: (payload) => scheduler.run('acquirer', () => prepared.run(sql.notify, { channel: ownChannel, payload })),
     });
-    return new PostgresTable(pool, sql, prepared, scheduler, wakeChannel, this.#createMarkTable(pool, scheduler));
+    const marks = this.#createMarkTable(pool, scheduler);
+    return new PostgresTable(pool, sql, prepared, scheduler, wakeChannel, this.#ownChannel, marks);
   }
 
   #createMarkTable(pool: PostgresPool, scheduler: ConnectionScheduler): MarkTable {

@@ -14,6 +14,7 @@ import {
 } from '../table/lock-row.js';
 import { maintenanceStatements, rowColumns, snapshotColumns } from '../table/common.statements.js';
 import { sqlTag } from '../table/statement.js';
+import { holderChannelSql } from './process-channel.js';
 
 const sql = sqlTag('$');
 
@@ -76,8 +77,12 @@ export function postgresStatements(table: string, canNotify: boolean) {
   const isRetry = `${holderSql('l.owner')} = :owner AND l.expires_at > ${now}`;
   const nextToken = 'greatest(l.last_token + 1, excluded.first_token)';
   // Without pg_notify, a no-op expression uses the same parameters, so callers bind the same values in both cases.
-  const notify = (payload = ':hash'): string =>
-    canNotify ? `pg_notify(:channel, ${payload})` : `concat(:channel::text, ${payload}::text)`;
+  const notify = (payload = ':hash', channel = ':channel'): string =>
+    canNotify ? `pg_notify(${channel}, ${payload})` : `concat(:channel::text, ${payload}::text)`;
+  const notifyNewHolder = notify(
+    `concat_ws(' ', :hash::text, ${holderSql('owner')}, first_token, expires_at)`,
+    holderChannelSql(':channel::text'),
+  );
   const graceMarker = `least(l.wanted_until, ${now} + ${MARKER_GRACE_MS})`;
   const snapshot = snapshotColumns(NOW);
   // The snapshot columns for a row that the statement has written. `wantedMs` is NULL for a grant.
@@ -188,6 +193,26 @@ RETURNING ${{ first: 'first_token' }}`,
 UPDATE ${table} SET owner = NULL, last_token = least(last_token, first_token + :used::bigint - 1), expires_at = 0
 FROM ${ASYNC_COMMIT_SUBQUERY}
 WHERE name = :key AND owner = :owner::text || '${ENTRY_END}' AND wanted_until = 0 AND expires_at > ${NOW}`,
+
+    /** Short form of `acquire` that only confirms a provisional grant. It matches only the holder's unexpired row. */
+    confirm: sql('key', 'owner', 'leaseMs')`
+UPDATE ${table} SET expires_at = greatest(expires_at, ${NOW_US} / 1000 + :leaseMs::bigint)
+WHERE name = :key AND ${holderSql('owner')} = :owner AND expires_at > ${NOW}
+RETURNING ${{ first: 'first_token', last: 'last_token', remainingMs: `expires_at - ${NOW}` }}`,
+
+    /**
+     * Short form of `release` without `keepMs`, for a row that has no wait marker. It hands the key off, or frees it if
+     * the queue is empty. `entry` is the holder's name followed by `ENTRY_END`.
+     */
+    handOff: sql('key', 'entry', 'used', 'channel', 'hash', 'again')`UPDATE ${table} SET
+  owner = CASE WHEN owner <> :entry THEN replace(substr(owner, length(:entry) + 1), :again::text, '') || :again::text END,
+  first_token = CASE WHEN owner <> :entry THEN ${handoffToken} ELSE first_token END,
+  last_token = CASE WHEN owner <> :entry THEN ${handoffToken} + ${MAX_TURNS - 1}
+    ELSE least(last_token, first_token + :used::bigint - 1) END,
+  expires_at = CASE WHEN owner <> :entry THEN us / 1000 + ${PROVISIONAL_GRANT_MS} ELSE 0 END
+FROM (SELECT ${NOW_US} AS us, ${ASYNC_COMMIT}) AS clock
+WHERE name = :key AND left(owner, length(:entry::text)) = :entry AND wanted_until = 0 AND expires_at > us / 1000
+RETURNING ${{ hasWaiters: 'false', isHandedOff: 'owner IS NOT NULL' }}, CASE WHEN owner IS NOT NULL THEN ${notifyNewHolder} END`,
 
     /**
      * Runs `take` for many keys, with the same check under the row lock. It skips locked rows, so that one key cannot
@@ -300,7 +325,7 @@ WHERE name = :key AND ${holderSql('owner')} = :owner AND expires_at > ${NOW}`,
 FROM (SELECT ${NOW_US} AS us, ${ASYNC_COMMIT}) AS clock
 WHERE name = :key AND ${holderSql('owner')} = :owner AND expires_at > us / 1000
 RETURNING ${{ hasWaiters: 'wanted_until > 0', isHandedOff: 'owner IS NOT NULL' }},
-  CASE WHEN owner IS NOT NULL THEN ${notify(`concat_ws(' ', :hash::text, ${holderSql('owner')}, first_token, expires_at)`)}
+  CASE WHEN owner IS NOT NULL THEN ${notifyNewHolder}
     WHEN wanted_until > 0 THEN ${notify()} END`,
 
     /**

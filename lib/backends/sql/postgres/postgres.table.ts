@@ -18,7 +18,7 @@ import {
   type WaitMarker,
 } from '../table/lock-table.js';
 import type { MarkTable } from '../marks/mark.table.js';
-import { ENTRY_END } from '../table/lock-row.js';
+import { ENTRY_END, PROVISIONAL_GRANT_MS } from '../table/lock-row.js';
 import { countWaitersAhead, hasQueue } from '../table/queue.js';
 import { parseRow, type SnapshotColumn, parseSnapshot, parseToken } from '../table/common.statements.js';
 import type { Columns, Params, Statement } from '../table/statement.js';
@@ -26,19 +26,21 @@ import { keyHash } from '../waiting/wake-registry.js';
 import { createPostgresBatch, type TimedRow } from './postgres.batch.js';
 import type { PostgresPool, PreparedStatements, TimedResult } from './postgres.pool.js';
 import type { postgresStatements } from './postgres.statements.js';
+import { findStoredName, type ProcessChannel } from './process-channel.js';
+import { QueuedWaiters } from './queued-waiters.js';
 import type { WakeChannel } from './wake-channel.js';
 
-/**
- * The payload of a handoff notification after the key hash: owner, first token and expiry. Only the owner is read here.
- * Older library versions need the other two fields.
- */
-const HANDOFF_PAYLOAD = /^(\S+) \d+ \d+$/;
+/** The row after a handoff, as far as a waiter that receives notifications needs it. */
+const HANDED_OFF_ROW: RowStatus = { remainingMs: PROVISIONAL_GRANT_MS, wantedMs: 0, last: 0n, isShared: false };
 
 type TakeResult = TimedRow<'first'>;
 
 /** The lock table on PostgreSQL. Every statement is its own transaction. */
 export class PostgresTable implements LockTable {
   readonly #contendedKeys = new ContendedKeys();
+  /** The keys that recently had a wait marker, for which `handOff` would do nothing. */
+  readonly #markedKeys = new ContendedKeys();
+  readonly #waiters: QueuedWaiters;
   readonly #takeBatcher: Batcher<TakeResult>;
   readonly #freeBatcher: Batcher<unknown>;
 
@@ -48,8 +50,10 @@ export class PostgresTable implements LockTable {
     private readonly prepared: PreparedStatements,
     private readonly scheduler: ConnectionScheduler,
     private readonly wakeChannel: WakeChannel,
+    private readonly ownChannel: ProcessChannel,
     readonly marks: MarkTable,
   ) {
+    this.#waiters = new QueuedWaiters(wakeChannel);
     const takeMany = createPostgresBatch<'first'>((column) =>
       prepared.run(sql.takeMany, { keys: column(0), owners: column(1), turns: column(2), leasesMs: column(3) }),
     );
@@ -67,32 +71,39 @@ export class PostgresTable implements LockTable {
     leaseMs: number,
     joinsQueue = false,
   ): Promise<Grant | RowSnapshot | undefined> {
-    const params = { key, owner, turns, leaseMs: Math.ceil(leaseMs), joinsQueue };
-    const taking = this.#take(key, owner, turns, params.leaseMs);
+    const name = this.ownChannel.toStoredName(owner);
+    const params = { key, owner: name, turns, leaseMs: Math.ceil(leaseMs), joinsQueue };
+    if (this.#waiters.takeHandoff(name)) {
+      const { rows, sent } = await this.#run('acquirer', this.sql.confirm, params);
+      if (rows[0]) return parseGrant(rows[0], sent);
+    }
+    const taking = this.#take(key, name, turns, params.leaseMs);
     const taken = taking && (await taking);
     if (taken) return createGrant(parseToken(taken.row.first), taken.sent, turns, leaseMs);
-    const result = parseAcquireResult(await this.#run('acquirer', this.sql.acquire, params, taking !== undefined));
-    if (!isGrant(result)) this.#contendedKeys.add(key);
+    const { eventCount } = this.wakeChannel;
+    const reply = await this.#run('acquirer', this.sql.acquire, params, taking !== undefined);
+    const result = parseAcquireResult(reply);
+    if (isGrant(result)) return result;
+    this.#contendedKeys.add(key);
+    // A refusal has no `expiresAt` only if the statement has appended the owner to the queue.
+    if (result && reply.rows[0]?.expiresAt === null) this.#waiters.recordJoin(name, result, eventCount);
     return result;
   }
 
   async renew(key: string, owner: string, leaseMs: number): Promise<SentAt | undefined> {
-    const { rowCount, sent } = await this.#run('holder', this.sql.renew, { key, owner, leaseMs: Math.ceil(leaseMs) });
+    const params = { key, owner: this.ownChannel.toStoredName(owner), leaseMs: Math.ceil(leaseMs) };
+    const { rowCount, sent } = await this.#run('holder', this.sql.renew, params);
     return rowCount === 1 ? sent : undefined;
   }
 
-  async release(
-    key: string,
-    owner: string,
-    { used, keepMs, again }: ReleaseParams,
-  ): Promise<ReleaseResult | undefined> {
-    const freeing = keepMs > 0 ? undefined : this.#free(key, owner, used);
-    if (freeing && (await freeing)) return { hasWaiters: false };
-    const { channel } = this.wakeChannel;
-    const entry = again === undefined ? '' : again + ENTRY_END;
-    const params = { key, owner, used, keepMs: Math.ceil(keepMs), channel, hash: keyHash(key), again: entry };
-    const [row] = (await this.#run('holder', this.sql.release, params, freeing !== undefined)).rows;
-    return row && { hasWaiters: row.hasWaiters === true, isHandedOff: row.isHandedOff === true };
+  release(key: string, owner: string, params: ReleaseParams): Promise<ReleaseResult | undefined> {
+    return this.#release(key, this.ownChannel.toStoredName(owner), params);
+  }
+
+  async abandonForeign(key: string, owner: string, params: ReleaseParams): Promise<void> {
+    const row = await this.readSnapshot(key, 'acquirer');
+    const name = row && findStoredName(owner, row.owner.split(ENTRY_END));
+    if (name !== undefined && !(await this.#dequeue(key, name))) await this.#release(key, name, params);
   }
 
   async readStatus(key: string): Promise<RowStatus | undefined> {
@@ -102,18 +113,21 @@ export class PostgresTable implements LockTable {
 
   async waitExclusive(key: string, { ttlMs, refreshBelowMs }: WaitMarker, owner = ''): Promise<RowStatus | undefined> {
     this.#contendedKeys.add(key);
-    const params = { key, ttlMs: Math.ceil(ttlMs), refreshBelowMs: Math.ceil(refreshBelowMs), owner };
+    const name = this.ownChannel.toStoredName(owner);
+    const joinedRow = this.#waiters.takeJoinedRow(name);
+    if (joinedRow) return joinedRow;
+    const params = { key, ttlMs: Math.ceil(ttlMs), refreshBelowMs: Math.ceil(refreshBelowMs), owner: name };
     const [columns] = (await this.#run('acquirer', this.sql.waitExclusive, params)).rows;
     if (columns?.isRegistered !== true) return undefined;
     const [row, names] = [parseRow(columns), String(columns.owner)];
     if (row.remainingMs <= 0) return undefined;
     if (owner === '' || !hasQueue(names)) return row;
-    const waitersAhead = countWaitersAhead(owner, names);
+    const waitersAhead = countWaitersAhead(name, names);
     return waitersAhead < 0 ? undefined : { ...row, waitersAhead };
   }
 
-  async dequeue(key: string, owner: string): Promise<boolean> {
-    return (await this.#run('acquirer', this.sql.dequeue, { key, owner })).rowCount === 1;
+  dequeue(key: string, owner: string): Promise<boolean> {
+    return this.#dequeue(key, this.ownChannel.toStoredName(owner));
   }
 
   acquireShared(
@@ -153,11 +167,12 @@ export class PostgresTable implements LockTable {
     await this.#run('acquirer', this.sql.expireWriterMarker, { key, graceMs, channel, hash: keyHash(key) });
   }
 
-  listen(key: string, wake: WakeCallback): Listener {
-    return this.wakeChannel.listen(keyHash(key), (detail = '') => {
+  listen(key: string, wake: WakeCallback, owner?: string): Listener {
+    const onWake = (): void => {
       this.#contendedKeys.add(key);
-      wake(HANDOFF_PAYLOAD.exec(detail)?.[1]);
-    });
+      wake();
+    };
+    return this.#waiters.listen(key, onWake, owner && this.ownChannel.toStoredName(owner));
   }
 
   async purge(after: string): Promise<string | undefined> {
@@ -173,6 +188,39 @@ export class PostgresTable implements LockTable {
   async close(): Promise<void> {
     this.wakeChannel.close();
     await this.pool.close();
+  }
+
+  async #release(
+    key: string,
+    name: string,
+    { used, keepMs, again = '' }: ReleaseParams,
+  ): Promise<ReleaseResult | undefined> {
+    const freeing = keepMs > 0 ? undefined : this.#free(key, name, used);
+    if (freeing && (await freeing)) return { hasWaiters: false };
+    const { channel, eventCount } = this.wakeChannel;
+    const nextName = this.ownChannel.toStoredName(again);
+    const params = {
+      key,
+      owner: name,
+      entry: name + ENTRY_END,
+      used,
+      keepMs: Math.ceil(keepMs),
+      channel,
+      hash: keyHash(key),
+      again: nextName && nextName + ENTRY_END,
+    };
+    const triesHandOff = keepMs <= 0 && !freeing && !this.#markedKeys.has(key);
+    let row = triesHandOff ? (await this.#run('holder', this.sql.handOff, params)).rows[0] : undefined;
+    row ??= (await this.#run('holder', this.sql.release, params, triesHandOff || freeing !== undefined)).rows[0];
+    if (!row) return undefined;
+    const result = { hasWaiters: row.hasWaiters === true, isHandedOff: row.isHandedOff === true };
+    if (result.hasWaiters) this.#markedKeys.add(key);
+    if (result.isHandedOff && nextName !== '') this.#waiters.recordJoin(nextName, HANDED_OFF_ROW, eventCount);
+    return result;
+  }
+
+  async #dequeue(key: string, name: string): Promise<boolean> {
+    return (await this.#run('acquirer', this.sql.dequeue, { key, owner: name })).rowCount === 1;
   }
 
   /** Tries the fast path, in a batch or with `take`. Returns `undefined` synchronously if it sends no statement. */
@@ -209,6 +257,9 @@ function parseAcquireResult({
   sent,
 }: TimedResult<Columns<SnapshotColumn>>): Grant | RowSnapshot | undefined {
   if (row === undefined) return undefined;
-  if (row.wantedMs !== null) return parseSnapshot(row, sent);
+  return row.wantedMs === null ? parseGrant(row, sent) : parseSnapshot(row, sent);
+}
+
+function parseGrant(row: Columns<'first' | 'last' | 'remainingMs'>, sent: SentAt): Grant {
   return { sent, first: parseToken(row.first), last: parseToken(row.last), remainingMs: Number(row.remainingMs) };
 }

@@ -18,14 +18,17 @@ const INITIAL_RETRY_MS = 250;
 const MAX_RETRY_MS = 10_000;
 
 export interface WakeChannelSettings {
+  /** The channel that all processes share. */
   readonly channel: string;
+  /** The channel of this process, for handoffs and probes. */
+  readonly ownChannel: string;
   /** Creates a dedicated, unconnected client. If this is `undefined`, the channel never listens. */
   readonly createClient: (() => PgClient) | undefined;
   /** Called if connecting or LISTEN fails. */
   readonly onConnectError?: ((error: unknown) => void) | undefined;
   /** Called once, if the channel stops trying because notifications never arrive. */
   readonly onGiveUp?: (() => void) | undefined;
-  /** Sends a notification on the channel, over another connection. */
+  /** Sends a notification on `ownChannel`, over another connection. */
   readonly notify: (payload: string) => Promise<unknown>;
 }
 
@@ -44,6 +47,7 @@ export class WakeChannel {
   readonly #wakes = new WakeRegistry<string>();
   #client: PgClient | undefined;
   #isListening = false;
+  #eventCount = 0;
   /** When the last probe was received, in monotonic ms. */
   #verifiedAt = -Infinity;
   /** The earliest time for the next connection attempt, in monotonic ms. */
@@ -58,6 +62,16 @@ export class WakeChannel {
 
   constructor(private readonly settings: WakeChannelSettings) {
     this.channel = settings.channel;
+  }
+
+  /** Grows with each notification. That includes the probe with which a new connection starts to listen. */
+  get eventCount(): number {
+    return this.#eventCount;
+  }
+
+  /** Whether the channel has been listening, and has received nothing, since it had this {@link eventCount}. */
+  isSilentSince(eventCount: number): boolean {
+    return this.#isListening && eventCount === this.#eventCount;
   }
 
   /** Calls `wake` for each notification whose payload starts with `name`, and passes it the rest of the payload. */
@@ -113,7 +127,7 @@ export class WakeChannel {
       this.#attachListeners(client);
       await client.connect();
       client.unref();
-      await client.query(`LISTEN "${this.channel}"`);
+      await client.query(`LISTEN "${this.channel}"; LISTEN "${this.settings.ownChannel}"`);
     } catch (error) {
       // Waiters poll in the meantime. If the server is unavailable, their own statements report the error.
       this.settings.onConnectError?.(error);
@@ -131,6 +145,7 @@ export class WakeChannel {
     client.on('end', onLost);
     client.on('notification', ({ payload = '' }) => {
       if (this.#client !== client) return;
+      this.#eventCount++;
       if (payload === this.#probe?.payload) {
         this.#probe.onReceived();
         return;
@@ -181,7 +196,7 @@ export class WakeChannel {
    */
   async #unlisten(client: PgClient): Promise<void> {
     try {
-      await client.query(`UNLISTEN "${this.channel}"`);
+      await client.query(`UNLISTEN "${this.channel}"; UNLISTEN "${this.settings.ownChannel}"`);
     } catch {
       // The connection is broken, which explains the lost probe. Another connection may work.
       return;

@@ -91,8 +91,17 @@ export interface LockTable extends SharedLockTable {
    * may already have been handed to it.
    */
   dequeue?(key: string, owner: string): Awaitable<boolean>;
-  /** Subscribes `wake` to the key's wake-up notifications. Spurious calls are possible. */
-  listen(key: string, wake: WakeCallback): Listener;
+  /**
+   * Dequeues or releases an owner that another backend has stored. Only PostgreSQL needs it, where the stored name
+   * depends on the backend.
+   */
+  abandonForeign?(key: string, owner: string, params: ReleaseParams): Awaitable<void>;
+  /**
+   * Subscribes `wake` to the key's wake-up notifications. Spurious calls are possible.
+   *
+   * @param owner given if the waiter may use the queue. It is then not woken by a handoff to another owner
+   */
+  listen(key: string, wake: WakeCallback, owner?: string): Listener;
   /**
    * Scans a limited number of rows after the key `after`, and deletes those that have long been idle. Returns the last
    * key scanned, or `undefined` at the end of the table.
@@ -108,7 +117,7 @@ export interface LockTable extends SharedLockTable {
  * The operations for shared locks. The `owner` column lists all holders (see `shared-locks/shared-holder-list.ts`). To
  * join, renew or release, a process reads the list and replaces it with a compare-and-swap.
  */
-interface SharedLockTable {
+export interface SharedLockTable {
   /**
    * Like `acquire`, for the first shared holder. A free key is refused if its last hold was shared and a writer is
    * waiting.
@@ -208,12 +217,8 @@ export interface ReleaseResult {
   readonly isHandedOff?: boolean;
 }
 
-/**
- * Receives a wake-up notification. A notification is only a hint, because any database role can send one.
- *
- * @param grantee the owner that a release has handed the key to. If it is omitted, the key may be free
- */
-export type WakeCallback = (grantee?: string) => void;
+/** Receives a wake-up notification. A notification is only a hint, because any database role can send one. */
+export type WakeCallback = () => void;
 
 /** How to write the wait marker, which records that a process is waiting for a key (see `lock-row.ts`). */
 export interface WaitMarker {
@@ -235,11 +240,21 @@ export interface RowStatus {
   readonly isWriterWaiting?: boolean;
   /** For a waiter that uses the queue: the number of waiters ahead of it. */
   readonly waitersAhead?: number;
+  /** MySQL only: the name of the queue entry whose release will hand the key to this waiter. */
+  readonly entryAhead?: string | undefined;
 }
 
+/** How a waiter learns of a release: by NOTIFY on PostgreSQL, a session lock on MySQL, and a file on SQLite. */
 export interface Listener {
   /** Whether notifications are currently being delivered. If not, the waiter has to poll. */
   readonly isListening: boolean;
+  /**
+   * Replaces the delay between two polls with a short wait in the server, during which a release wakes the waiter. The
+   * promise never rejects.
+   *
+   * @returns `undefined` if that is not possible for this row
+   */
+  block?(row: RowStatus): Promise<void> | undefined;
   close(): void;
 }
 

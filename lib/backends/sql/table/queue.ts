@@ -20,9 +20,18 @@
 
 import { ENTRY_END } from './lock-row.js';
 
+/** For this long, the row that a waiter saw when it joined the queue can replace its first poll. */
+export const JOINED_ROW_TTL_MS = 50;
+
 /** Whether this `owner` column is in the queue format. The queue may be empty or full. */
 export function hasQueue(owner: string): boolean {
   return owner.endsWith(ENTRY_END);
+}
+
+/** Returns the name before `name` in an `owner` column; `undefined` if `name` is the holder, or is not queued. */
+export function findEntryAhead(name: string, owner: string): string | undefined {
+  const names = owner.split(ENTRY_END);
+  return names[names.indexOf(name) - 1];
 }
 
 /**

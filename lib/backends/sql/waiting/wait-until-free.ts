@@ -79,9 +79,7 @@ export async function waitUntilFree(
     // Without a reason, abort() would build a DOMException on every handoff.
     woken.abort(null);
   };
-  const listener = table.listen(key, (grantee) => {
-    if (grantee === undefined || strategy.owner === undefined || grantee === strategy.owner) wake();
-  });
+  const listener = table.listen(key, wake, strategy.owner);
   signal.addEventListener('abort', wake);
   try {
     while (!signal.aborted) {
@@ -90,7 +88,9 @@ export async function waitUntilFree(
       if (row === undefined) break;
       const expectsNotification = listener.isListening && row.mustPoll !== true;
       const delayMs = expectsNotification ? FALLBACK_POLL_MS : schedule.nextDelayMs(row, marker, systemClock.mono());
-      await sleep(Math.min(row.remainingMs, jittered(delayMs)), { signal: woken.signal });
+      const blocked = woken.signal.aborted ? undefined : listener.block?.(row);
+      if (blocked) await untilDoneOrAborted(blocked, woken.signal);
+      else await sleep(Math.min(row.remainingMs, jittered(delayMs)), { signal: woken.signal });
       // After a notification, the next `acquire` finds out whether the key is still free.
       if (woken.signal.aborted) break;
     }
@@ -99,4 +99,15 @@ export async function waitUntilFree(
     listener.close();
   }
   if (signal.aborted) await strategy.cancel?.();
+}
+
+function untilDoneOrAborted(work: Promise<void>, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const end = (): void => {
+      signal.removeEventListener('abort', end);
+      resolve();
+    };
+    signal.addEventListener('abort', end);
+    void work.then(end);
+  });
 }

@@ -1,6 +1,7 @@
 import { toShortName } from '../../../../lib/backends/sql/mysql/owner-column.js';
+import { findStoredName } from '../../../../lib/backends/sql/postgres/process-channel.js';
 
-/** The entries that were seen in a server's queues. Redis and PostgreSQL store the owner, and MariaDB a hash of it. */
+/** The entries that were seen in a server's queues. Redis stores the owner, and the SQL backends a hash of it. */
 export class QueueEntries {
   readonly #entries = new Set<string>();
 
@@ -16,6 +17,9 @@ export class QueueEntries {
   }
 
   has(owner: string): boolean {
-    return this.size > 0 && (this.#entries.has(owner) || this.#entries.has(toShortName(owner)));
+    return (
+      this.size > 0 &&
+      (this.#entries.has(toShortName(owner)) || findStoredName(owner, [...this.#entries]) !== undefined)
+    );
   }
 }

@@ -101,7 +101,7 @@ describe('postgres: short statements for an uncontended key', () => {
     await take(other, 'bob');
     await table.acquire('k', 'ann', 10, LEASE_MS, true);
     await other.release('k', 'bob', { used: 1, keepMs: 0, again: 'bob again' });
-    expect(await recordStatements(free)).toEqual(['release']);
+    expect(await recordStatements(free)).toEqual(['handOff']);
   });
 
   it.each([

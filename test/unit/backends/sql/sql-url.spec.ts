@@ -50,7 +50,7 @@ describe('parseServerUrl()', () => {
     ['postgres://db/x?listen=canary', 'listen'],
     ['postgres://db/x?schema=can.ary', 'schema'],
     ['mysql://db/x?schema=canary', 'schema'],
-    ['mysql://db/x?listen=false', 'listen'],
+    ['mysql://db/x?listen=canary', 'listen'],
   ])('rejects %s without echoing its values', (url, option) => {
     const createBackend = (): unknown => typeorm({ url });
     expect(createBackend).toThrow(expect.objectContaining({ code: 'LOCK_OPTIONS', option }) as Error);
