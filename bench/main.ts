@@ -7,9 +7,10 @@ import { PLAN } from './page/plan.js';
 import { writePage } from './page/write-page.js';
 import type { Benchmark } from './support/benchmark.js';
 import { measureCases } from './support/measure.js';
-import { withOtherBuild } from './support/other-build.js';
+import { OTHER_BUILD, withOtherBuild } from './support/other-build.js';
 import { printSamples } from './support/report.js';
 import { runAll, type Task } from './support/run-all.js';
+import { NESTJS_LOCKED } from './support/subject.js';
 
 const TASKSET_HINT =
   'On Linux, `taskset -c 1 npm run bench` runs the clients on that core and Redis on the other cores.';
@@ -88,7 +89,10 @@ function createTask(name: string): Task {
     name,
     run: async () => {
       const bench = getBenchmark(name, compareWith);
-      printSamples(await measureCases(bench, { rounds, scale, only }), bench.better, all);
+      const rows = await measureCases(bench, { rounds, scale, only });
+      printSamples(rows, bench.better, all);
+      const builds = [OTHER_BUILD, NESTJS_LOCKED].flatMap((build) => rows.filter((row) => row.case === build));
+      if (compareWith !== undefined && builds.length === 2) printSamples(builds, bench.better, all);
     },
   };
 }

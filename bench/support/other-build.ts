@@ -6,7 +6,7 @@ import type { Benchmark, Measure } from './benchmark.js';
 import { startChildrenFrom } from './child.js';
 import { NESTJS_LOCKED } from './subject.js';
 
-const OTHER_BUILD = `${NESTJS_LOCKED}, other build`;
+export const OTHER_BUILD = `${NESTJS_LOCKED}, other build`;
 
 const COMPILED = fileURLToPath(new URL('../../', import.meta.url));
 
