@@ -5,6 +5,7 @@ import { mysqlStatements } from '../../../../lib/backends/sql/mysql/mysql.statem
 import { Locker } from '../../../../lib/core/index.js';
 import { describeLockBackend } from '../../../../lib/testing/index.js';
 import { describeOverflowMarker } from '../../../support/fixtures/describe-overflow-marker.js';
+import { describeSessionLocks } from '../../../support/fixtures/describe-session-locks.js';
 import { startMysql } from '../../../support/servers/mysql-server.js';
 import { CONCURRENT_RUNNER } from '../../../support/rounds.js';
 import type { Server } from '../../../support/servers/start-server.js';
@@ -63,6 +64,8 @@ describe('MySQL 8', () => {
     await connection.query(lockTableDdl('mysql'));
     return connection;
   });
+
+  describeSessionLocks(() => server.url);
 
   describeLockBackend(
     'mysql',

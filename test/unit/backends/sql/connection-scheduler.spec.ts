@@ -39,6 +39,20 @@ describe('ConnectionScheduler', () => {
     expect(order).toEqual(['acquire 1', 'acquire 2', 'release', 'acquire 3', 'acquire 4']);
   });
 
+  it("counts a reservation as an acquirer, and never reserves the holders' connection", async () => {
+    const scheduler = new ConnectionScheduler(2, 1_000);
+    const endReservation = scheduler.tryReserve();
+    expect(scheduler.tryReserve()).toBeUndefined();
+    const tasks = [start(scheduler, 'acquirer', 'acquire'), start(scheduler, 'holder', 'release')];
+    await settle();
+    expect(order).toEqual(['release']);
+    endReservation?.();
+    await settle();
+    expect(order).toEqual(['release', 'acquire']);
+    for (const { gate } of tasks) gate.open();
+    await Promise.all(tasks.map(({ done }) => done));
+  });
+
   it('runs holders before acquirers, in FIFO order within each priority', async () => {
     const scheduler = new ConnectionScheduler(2, 1_000);
     const first = [start(scheduler, 'holder', 'renew 1'), start(scheduler, 'holder', 'renew 2')];
