@@ -16,27 +16,31 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: the next waiter gets the key
     ['paused', 'holder'],
     ['killed', 'waiter'],
     ['paused', 'waiter'],
-  ])('behind a %s %s', async (fault, role) => {
-    const key = `${fault} ${role}`;
-    const [victim, next] = [await fixture.contender(), await ensureConnected(fixture.locker())];
-    const first = await fixture.locker().acquire(key);
-    const granted = victim.acquire(key, { lease: role === 'holder' ? '5s' : '60s' });
-    // A waiter never replies.
-    granted.catch(() => undefined);
-    await fixture.untilQueued(key, 1);
-    const waiting = next.acquire(key, { lease: '60s', wait: '30s' });
-    await fixture.untilQueued(key, 2);
+  ])(
+    'behind a %s %s',
+    async (fault, role) => {
+      const key = `${fault} ${role}`;
+      const [victim, next] = [await fixture.contender(), await ensureConnected(fixture.locker())];
+      const first = await fixture.locker().acquire(key);
+      const granted = victim.acquire(key, { lease: role === 'holder' ? '5s' : '60s' });
+      // A waiter never replies.
+      granted.catch(() => undefined);
+      await fixture.untilQueued(key, 1);
+      const waiting = next.acquire(key, { lease: '60s', wait: '30s' });
+      await fixture.untilQueued(key, 2);
 
-    if (role === 'holder') await Promise.all([first.release(), granted]);
-    if (fault === 'killed') await victim.kill();
-    else victim.signal('SIGSTOP');
-    if (role === 'waiter') await first.release();
-    const expiresAt = Number((await fixture.row(key))['expires_at']);
-    if (role === 'waiter') expect(expiresAt).toBeLessThanOrEqual(Date.now() + PROVISIONAL_GRANT_MS);
+      if (role === 'holder') await Promise.all([first.release(), granted]);
+      if (fault === 'killed') await victim.kill();
+      else victim.signal('SIGSTOP');
+      if (role === 'waiter') await first.release();
+      const expiresAt = Number((await fixture.row(key))['expires_at']);
+      if (role === 'waiter') expect(expiresAt).toBeLessThanOrEqual(Date.now() + PROVISIONAL_GRANT_MS);
 
-    // A token is the server's time of the grant, in µs.
-    const delayMs = Number((await waiting).token / 1000n) - expiresAt;
-    expect(delayMs).toBeGreaterThanOrEqual(0);
-    expect(delayMs).toBeLessThan(STALL_MS);
-  }, 60_000);
+      // A token is the server's time of the grant, in µs.
+      const delayMs = Number((await waiting).token / 1000n) - expiresAt;
+      expect(delayMs).toBeGreaterThanOrEqual(0);
+      expect(delayMs).toBeLessThan(STALL_MS);
+    },
+    60_000,
+  );
 });
