@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import type { SqlEngine } from '../../test/support/servers/sql-engines.js';
 import { withStandaloneMongodb } from '../mongodb/mongodb.bench.js';
 import { withRedis } from '../redis/support/with-redis.js';
@@ -19,6 +20,8 @@ const RATES = [30, 60, 120];
 /** The lease and the wait are the defaults of nestjs-locked. All cases and rounds get the same arrivals. */
 const WORKLOAD = { processes: 8, seed: 1, key: 'key', holdMs: 5, leaseMs: 10_000, waitMs: 15_000 };
 const CROWD_PROCESSES = 32;
+/** Further processes start one by one. If all loaded their modules at once, their first requests would time out. */
+const START_INTERVAL_MS = 1_500;
 /** The retry interval for cases in which it has no effect. */
 const UNUSED_RETRY_MS = 10;
 
@@ -103,9 +106,10 @@ async function measureLoad(
   const input = { ...subject, ...WORKLOAD, ...run, ms: WORKLOAD_WARM_UP_MS + run.ms };
   const barrier = new StartBarrier(input.processes);
   const results = await Promise.all(
-    Array.from({ length: input.processes }, (_, index) =>
-      runInChild('load/load.work', serveRequests, { ...input, index }, barrier),
-    ),
+    Array.from({ length: input.processes }, async (_, index) => {
+      if (index >= WORKLOAD.processes) await pause((index - WORKLOAD.processes + 1) * START_INTERVAL_MS);
+      return await runInChild('load/load.work', serveRequests, { ...input, index }, barrier);
+    }),
   );
   const logs = results.map(({ requests }) => requests);
   const overlaps = countOverlaps(listHolds(logs));
