@@ -93,7 +93,7 @@ describe.each([...listClients('postgres'), 'TypeORM'])('an event listener with `
 
     if (/MikroORM|cls/.test(name)) {
       it('also does so from a savepoint', async () => {
-        const { txHost, em } = { txHost: client.txHost, em: client.transactions.client } as object as Record<
+        const { txHost, em } = { txHost: client.txHost, em: client.transactions?.client } as object as Record<
           string,
           Record<string, (...args: unknown[]) => Promise<unknown>>
         >;
