@@ -92,5 +92,27 @@ describe.each(['postgres', 'mariadb'] as const)('an outage of %s', (name) => {
       await expect(locker.acquire('held', { signal: caller.signal })).rejects.toMatchObject({ code: 'LOCK_ABORTED' });
       await pollUntil('the queue is empty', async () => (await server.queueLength('held')) === 0);
     }, 60_000);
+
+    it('frees a key that was handed off after the join, if its confirmation gets no connection (imitated error)', async () => {
+      const lease = await (await lockers.open(server.url, { heartbeat: false })).acquire('handed off');
+      const caller = new AbortController();
+      const abandon = jest.spyOn(locker.backend, 'abandon');
+      const { update } = MysqlRunner.prototype;
+      let isHandedOff = false;
+      jest.spyOn(MysqlRunner.prototype, 'update').mockImplementation(async function (this: MysqlRunner, ...args) {
+        const isAttempt = args[1].text.includes('CHAR_LENGTH(owner) <=');
+        if (isAttempt && isHandedOff) {
+          caller.abort();
+          throw createBusyPoolError();
+        }
+        const result = await update.apply(this, args);
+        if (isAttempt) isHandedOff = (await lease.release()).released;
+        return result;
+      });
+      const acquiring = locker.acquire('handed off', { signal: caller.signal });
+      await expect(acquiring).rejects.toMatchObject({ code: 'LOCK_ABORTED' });
+      await locker.close();
+      expect(abandon).toHaveBeenCalledTimes(1);
+    }, 60_000);
   }
 });

@@ -75,31 +75,32 @@ export class MysqlTable extends MysqlSharedTable implements LockTable {
       const taken = batched || (await this.runner.grant(this.sql.take, params, leaseMs, hasWaited));
       if (taken) return taken;
     }
-    for (let attempt = 0; attempt < MAX_ACQUIRE_ATTEMPTS; attempt++) {
-      // If `take` has just failed, a caller that will not join the queue only needs to read the row.
-      const skipsAcquire = attempt === 0 && isUncontended && !joinsQueue;
-      const result = skipsAcquire ? undefined : await this.#attempt(owner, params, joinsQueue);
-      const grant = result && parseGrant(result, turns, leaseMs);
-      if (grant) return grant;
-      const hasJoined = result?.id === 1n;
-      const { row } = await this.#getRunner(owner)
-        .select('acquirer', this.sql.readStatus, { key })
-        .catch((error: unknown) => {
-          throw hasJoined ? markAsPartlyApplied(error) : error;
-        });
-      if (row === undefined) await this.runner.update('acquirer', this.sql.insertFreeRow, { key });
-      // Report a row that another owner holds. Otherwise retry: the key has become free, or it was already granted to
-      // this owner, for example by an attempt whose reply was lost.
-      else if (!getOwnerColumn(row).startsWith(entry) && Number(row.remainingMs) > 0) {
-        const status = parseRow(row);
-        if (joinsQueue)
-          this.#joinedRows.set(
-            owner,
-            addQueuePosition(status, name, getOwnerColumn(row)),
-            systemClock.mono() + JOINED_ROW_TTL_MS,
-          );
-        return status;
+    let hasJoined = false;
+    try {
+      for (let attempt = 0; attempt < MAX_ACQUIRE_ATTEMPTS; attempt++) {
+        // If `take` has just failed, a caller that will not join the queue only needs to read the row.
+        const skipsAcquire = attempt === 0 && isUncontended && !joinsQueue;
+        const result = skipsAcquire ? undefined : await this.#attempt(owner, params, joinsQueue);
+        const grant = result && parseGrant(result, turns, leaseMs);
+        if (grant) return grant;
+        hasJoined ||= result?.id === 1n;
+        const { row } = await this.#getRunner(owner).select('acquirer', this.sql.readStatus, { key });
+        if (row === undefined) await this.runner.update('acquirer', this.sql.insertFreeRow, { key });
+        // Report a row that another owner holds. Otherwise retry: the key has become free, or it was already granted to
+        // this owner, for example by an attempt whose reply was lost.
+        else if (!getOwnerColumn(row).startsWith(entry) && Number(row.remainingMs) > 0) {
+          const status = parseRow(row);
+          if (joinsQueue)
+            this.#joinedRows.set(
+              owner,
+              addQueuePosition(status, name, getOwnerColumn(row)),
+              systemClock.mono() + JOINED_ROW_TTL_MS,
+            );
+          return status;
+        }
       }
+    } catch (error) {
+      throw hasJoined ? markAsPartlyApplied(error) : error;
     }
     return undefined;
   }
