@@ -26,7 +26,7 @@ import { BLOCK_MS, type SessionLockStatements } from './session-lock.statements.
  * How long an entry keeps its session, so that leaders and standbys leave the sessions to other keys. It is shorter than
  * the time after which polling slows down, and after which an idle connection needs a ping.
  */
-const MAX_SESSION_MS = 4_000;
+export const MAX_SESSION_MS = 4_000;
 /** How long all waiters poll after the server has refused a session lock or a connection. */
 const SUSPEND_MS = 30_000;
 
