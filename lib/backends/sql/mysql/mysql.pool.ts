@@ -44,8 +44,9 @@ export interface PinnedConnection {
 export class MysqlPool {
   /** A statement that each connection runs once, before its next statement. */
   sessionSetup: string | undefined;
-  /** Called if a statement gets no working connection. */
-  onConnectError: (() => void) | undefined;
+  /** Called if a statement gets no working connection. It resolves when all connections have been unpinned. */
+  onConnectError: (() => Promise<void>) | undefined;
+  readonly #pinned = new Set<PinnedConnection>();
   readonly #setUpConnections = new WeakSet<DriverConnection>();
   readonly #connections = new Set<DriverConnection>();
   readonly #monitor: ConnectionMonitor;
@@ -76,6 +77,8 @@ export class MysqlPool {
     return new Promise((resolve, reject) => {
       let connection: DriverConnection | undefined;
       let isTimedOut = false;
+      let mayUseUnpinned = !pinned && this.#pinned.size > 0;
+      if (pinned) this.#pinned.add(pinned);
       const { timeoutMs } = this.#monitor;
       const cancelTimeout = startWatchdog(timeoutMs + blockMs, () => {
         isTimedOut = true;
@@ -85,8 +88,14 @@ export class MysqlPool {
       });
       const onConnection: ConnectionCallback = (connectError, acquired) => {
         if (connectError) {
+          const unpinning = this.onConnectError?.();
+          // Callers do not retry a permanent error, such as an expired password, but open connections still work.
+          if (unpinning && mayUseUnpinned && diagnoseMysql(connectError).kind === 'permanent') {
+            mayUseUnpinned = false;
+            void unpinning.then(() => this.#getConnection(onConnection));
+            return;
+          }
           cancelTimeout();
-          this.onConnectError?.();
           reject(markAsUnsent(connectError));
           return;
         }
@@ -124,7 +133,9 @@ export class MysqlPool {
   }
 
   /** Returns a pinned connection to the pool, or destroys it. */
-  unpin({ connection }: PinnedConnection, isReusable: boolean): void {
+  unpin(pinned: PinnedConnection, isReusable: boolean): void {
+    const { connection } = pinned;
+    this.#pinned.delete(pinned);
     if (isReusable) connection?.release();
     else if (connection) this.#destroy(connection);
   }

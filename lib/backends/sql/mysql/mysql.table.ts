@@ -197,7 +197,7 @@ export class MysqlTable extends MysqlSharedTable implements LockTable {
   }
 
   async close(): Promise<void> {
-    this.sessions.suspend();
+    void this.sessions.suspend();
     await this.pool.close();
   }
 

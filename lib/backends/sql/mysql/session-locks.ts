@@ -35,6 +35,7 @@ type Write = (runner: MysqlRunner) => Promise<UpdateResult>;
 /** The sessions of this process's queue entries. */
 export class SessionLocks {
   readonly #byOwner = new Map<string, { readonly session: LockSession; readonly expiry: ClockTimer }>();
+  readonly #ending = new Set<Promise<void>>();
   /** Includes the sessions that are still ending. */
   #count = 0;
   #suspendedUntil = -Infinity;
@@ -94,13 +95,17 @@ export class SessionLocks {
 
   /** Releases the owner's session lock in the background, if it still has one. */
   end(owner: string): void {
-    void this.#detach(owner)?.end(true);
+    const ending = this.#detach(owner)?.end(true);
+    if (!ending) return;
+    this.#ending.add(ending);
+    void ending.then(() => this.#ending.delete(ending));
   }
 
-  /** Ends all sessions, and opens none for a while. */
-  suspend(): void {
+  /** Ends all sessions, and opens none for a while. It resolves when the sessions have left their connections. */
+  async suspend(): Promise<void> {
     this.#suspendedUntil = systemClock.mono() + SUSPEND_MS;
     for (const owner of this.#byOwner.keys()) this.end(owner);
+    await Promise.all(this.#ending);
   }
 
   listen(wake: WakeCallback, owner = ''): Listener {
@@ -148,7 +153,7 @@ export class SessionLocks {
       this.end(owner);
       if (diagnoseMysql(error).kind !== 'permanent') throw error;
       // The server may refuse session locks, as Galera can. Any other cause also fails the caller's plain write.
-      this.suspend();
+      void this.suspend();
       return undefined;
     }
   }
