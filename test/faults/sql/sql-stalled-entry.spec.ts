@@ -3,25 +3,31 @@ import { ensureConnected } from '../../support/clients/ensure-connected.js';
 import { type Engine, SqlFixture } from '../../support/fixtures/sql.fixture.js';
 
 const STALL_MS = 2_000;
+const CASES = [
+  ['killed', 'holder'],
+  ['paused', 'holder'],
+  ['killed', 'waiter'],
+  ['paused', 'waiter'],
+];
 
 /** A killed process wakes the next waiter too early on MariaDB, and a paused one never wakes it. */
 describe.each<Engine>(['postgres', 'mariadb'])('%s: the next waiter gets the key when the row expires', (engine) => {
   let fixture: SqlFixture;
+  const victims: Awaited<ReturnType<SqlFixture['contender']>>[] = [];
 
-  beforeAll(async () => void (fixture = await SqlFixture.start(engine)), 120_000);
+  beforeAll(async () => {
+    fixture = await SqlFixture.start(engine);
+    // One by one, and before any test: on a busy machine, a starting process makes the requests of others time out.
+    while (victims.length < CASES.length) victims.push(await fixture.contender());
+  }, 120_000);
   afterAll(() => fixture.stop());
 
-  it.concurrent.each([
-    ['killed', 'holder'],
-    ['paused', 'holder'],
-    ['killed', 'waiter'],
-    ['paused', 'waiter'],
-  ])(
+  it.concurrent.each(CASES)(
     'behind a %s %s',
     async (fault, role) => {
       const key = `${fault} ${role}`;
-      const [victim, next] = [await fixture.contender(), await ensureConnected(fixture.locker())];
-      const first = await fixture.locker().acquire(key);
+      const [victim, next] = [victims.pop()!, await ensureConnected(fixture.locker())];
+      const first = await (await ensureConnected(fixture.locker())).acquire(key);
       const granted = victim.acquire(key, { lease: role === 'holder' ? '5s' : '60s' });
       // A waiter never replies.
       granted.catch(() => undefined);
