@@ -17,6 +17,8 @@ export interface Observation {
   /** The outcome of closing the client, if the program has done that. */
   readonly closed?: unknown;
   readonly rows: { readonly entries: readonly unknown[] };
+  /** The state of Mongoose's documents, which it resets if the call fails. */
+  readonly documents?: unknown;
   readonly pool: unknown;
   readonly unhandled: readonly Outcome[];
 }
@@ -41,9 +43,9 @@ interface AllowedDifference {
   readonly applies: (comparison: Comparison, target: Target) => boolean;
 }
 
-const PARTS = ['outcome', 'log', 'closed', 'rows', 'pool', 'unhandled'] as const;
+const PARTS = ['outcome', 'log', 'closed', 'rows', 'documents', 'pool', 'unhandled'] as const;
 
-/** An entry allows only another outcome of the call. All other parts must still be equal. */
+/** An entry allows only another outcome of the call, and the reset of documents that follows from it. All other parts must still be equal. */
 export const ALLOWED_DIFFERENCES: readonly AllowedDifference[] = [
   {
     name: 'a stale token is refused',
@@ -117,7 +119,10 @@ export function findDifferences(comparison: Comparison, target: Target): string[
   const isAllowed = ALLOWED_DIFFERENCES.some(
     ({ isCommitted = false, applies }) => isCommitted === isStored && applies(comparison, target),
   );
-  return PARTS.filter((part) => !isDeepStrictEqual(own[part], fenced[part]) && !(part === 'outcome' && isAllowed)).map(
+  const failsOnlyIfFenced = 'returned' in own.outcome && !('returned' in fenced.outcome);
+  const isExcused = (part: string): boolean =>
+    isAllowed && (part === 'outcome' || (part === 'documents' && failsOnlyIfFenced));
+  return PARTS.filter((part) => !isDeepStrictEqual(own[part], fenced[part]) && !isExcused(part)).map(
     (part) =>
       `${part} of ${JSON.stringify(program)}\n  own:    ${JSON.stringify(own[part])}\n  fenced: ${JSON.stringify(fenced[part])}`,
   );

@@ -102,8 +102,9 @@ export async function observe(side, { start = 'directly', steps }) {
   const outcome = await STARTS[start](side, call);
   const closed = await run.closing;
   const rows = await db.readRows();
+  const documents = db.describeDocuments?.();
   const pool = await (closed ? db.describeClosedPool() : db.describePool());
-  const text = JSON.stringify({ outcome, log: run.log, closed, rows, pool }, (_, value) =>
+  const text = JSON.stringify({ outcome, log: run.log, closed, rows, documents, pool }, (_, value) =>
     typeof value === 'bigint' ? `${value}n` : value,
   );
   return JSON.parse(text);

@@ -30,7 +30,7 @@ export async function openMongodbSteps(options) {
       for (const order of orders) await new Order({ _id: order.id }).save({ session });
       const account = new Account({ _id: id, balance, orders: orders.map((order) => order.id) });
       documents.push(account);
-      return await account.save({ session });
+      return (await account.save({ session })).toObject();
     },
     load: (session) => Account.find().sort('_id').populate('orders').session(session).exec(),
     sendInvalid: (session) => new Account({ _id: 2, balance: 'none' }).save({ session }),
@@ -50,8 +50,8 @@ export async function openMongodbSteps(options) {
       entries: await read('entries'),
       accounts: await read('accounts'),
       orders: await read('orders'),
-      documents: documents.map((document) => [document.isNew, document.modifiedPaths()]),
     }),
+    describeDocuments: () => documents.map((document) => [document.isNew, document.modifiedPaths()]),
     describePool: async () => [await db.describePool(), await db.hasOpenTransaction()],
     describeClosedPool: async () => [await db.describePool(), connection.getClient().topology?.isConnected() === true],
   };
