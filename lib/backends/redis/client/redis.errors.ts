@@ -103,6 +103,7 @@ export function toBackendError(
 ): LockBackendError {
   const text = getErrorText(cause);
   const isRejected = isErrorReply(cause);
+  const transient = !isRejected || TRANSIENT_REPLY.test(text);
   const message = isRejected
     ? (explainError(text) ?? 'Redis rejected the operation. See the cause of this error for details.')
     : (explainError(text) ??
@@ -110,8 +111,9 @@ export function toBackendError(
         'A server with TLS needs a rediss:// URL, and any other server a redis:// URL.');
   return new LockBackendError(message, {
     ...{ key, backend: 'redis', cause: withoutCommand(isRejected ? cause : (connectionError ?? cause)) },
-    outcome: isRejected && !mayBeResent ? 'not-applied' : 'unknown',
-    transient: !isRejected || TRANSIENT_REPLY.test(text),
+    // A permanent refusal, such as that of a wrong password, must not count as an outage.
+    outcome: isRejected && !(mayBeResent && transient) ? 'not-applied' : 'unknown',
+    transient,
   });
 }
 
