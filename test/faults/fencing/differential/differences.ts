@@ -40,12 +40,14 @@ interface AllowedDifference {
   readonly link: string;
   /** Whether the entry is about a transaction that has committed. By default, it is about one that has not. */
   readonly isCommitted?: boolean;
+  /** Whether the own transaction continues outside any transaction. The fenced one must then store nothing. */
+  readonly ownEscapes?: boolean;
   readonly applies: (comparison: Comparison, target: Target) => boolean;
 }
 
 const PARTS = ['outcome', 'log', 'closed', 'rows', 'documents', 'pool', 'unhandled'] as const;
 
-/** An entry allows only another outcome of the call, and the reset of documents that follows from it. All other parts must still be equal. */
+/** Unless it sets `ownEscapes`, an entry allows only another outcome of the call, and the reset of documents that follows from it. */
 export const ALLOWED_DIFFERENCES: readonly AllowedDifference[] = [
   {
     name: 'a stale token is refused',
@@ -110,11 +112,35 @@ export const ALLOWED_DIFFERENCES: readonly AllowedDifference[] = [
       fenced.outcome.isFromCallback === true &&
       fenced.outcome.code === '25P02',
   },
+  {
+    name: 'the check before COMMIT, instead of COMMIT, fails if Prisma has rolled back by itself',
+    link: 'docs/guides/transactions/errors.md#errors-that-abort-the-transaction',
+    applies: ({ own, fenced }) =>
+      /commit cannot be executed on a transaction that was rolled back/.test(own.outcome.message ?? '') &&
+      fenced.outcome.outcome === 'not-applied',
+  },
+  {
+    name: 'queries are refused after TypeORM has rolled back because a nested transaction could not begin',
+    link: 'docs/guides/transactions/errors.md#errors-that-abort-the-transaction',
+    ownEscapes: true,
+    applies: ({ own, fenced }, { client }) =>
+      client === 'TypeORM' &&
+      own.log.some(({ caught }) => caught?.code === '25P02') &&
+      !('returned' in own.outcome) &&
+      fenced.outcome.error !== undefined &&
+      own.log.length > fenced.log.length &&
+      isDeepStrictEqual(own.log.slice(0, fenced.log.length), fenced.log),
+  },
 ];
+
+/** The clone has the same prototypes as a child's message, which is created outside Jest's sandbox. */
+const UNCHANGED_ROWS = structuredClone({ entries: [], accounts: [{ id: 1, balance: 100 }], orders: [] });
 
 /** Describes each difference that is not allowed. */
 export function findDifferences(comparison: Comparison, target: Target): string[] {
-  const { program, own, fenced } = comparison;
+  const { program, fenced } = comparison;
+  const escapes = ALLOWED_DIFFERENCES.some(({ ownEscapes, applies }) => ownEscapes && applies(comparison, target));
+  const own = escapes ? { ...comparison.own, log: fenced.log, rows: UNCHANGED_ROWS } : comparison.own;
   const isStored = own.rows.entries.length > 0;
   const isAllowed = ALLOWED_DIFFERENCES.some(
     ({ isCommitted = false, applies }) => isCommitted === isStored && applies(comparison, target),

@@ -25,7 +25,7 @@ async function openDatabase() {
   const db = await openSteps({ ...target, poolSize: 2 });
   // This opens all connections, so that none is still connecting when a program closes the client.
   await db.describePool();
-  const { host, propagation = 'NESTED' } = db;
+  const { host, propagation = target.lacksSavepoints ? 'REQUIRED' : 'NESTED' } = db;
   if (!host) return db;
   return {
     ...db,

@@ -33,7 +33,9 @@ describe.each(ENGINES)('on %s, a fenced transaction behaves like the own transac
     ...halfInQuickRun(engine === 'postgres' ? 0 : 1, portable),
     ...listClients(engine).filter((client) => !portable.includes(client)),
   ];
-  it.each(clients)('of %s', (client) => expectSame({ client }), TIMEOUT_MS);
+  // That adapter sends SAVEPOINT as a prepared statement, which MySQL refuses also in its own transactions.
+  const lacksSavepoints = (client: string): boolean => engine === 'mysql' && client === 'Prisma and nestjs-cls';
+  it.each(clients)('of %s', (client) => expectSame({ client, lacksSavepoints: lacksSavepoints(client) }), TIMEOUT_MS);
 
   it.each(Object.entries(CONFIGURATIONS))('of %s', (_, configuration) => expectSame(configuration), TIMEOUT_MS);
 

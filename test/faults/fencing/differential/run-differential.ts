@@ -16,6 +16,8 @@ export interface Configuration {
   readonly moduleOptions?: object;
   /** The fenced programs use the injected manager of TypeORM or MikroORM instead of `currentTransaction()`. */
   readonly usesInjected?: boolean;
+  /** Nested steps join the enclosing transaction of nestjs-cls. */
+  readonly lacksSavepoints?: boolean;
 }
 
 /** @param execPath The Node executable. */
