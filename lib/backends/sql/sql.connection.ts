@@ -75,9 +75,9 @@ export class SqlConnection {
         const knownOutcome = getKnownOutcome(cause);
         if (isLockError(cause)) throw mayBeDone || knownOutcome === 'unknown' ? withUnknownOutcome(cause) : cause;
         const { kind, outcome, message } = this.#dialect.diagnose(cause);
-        // Nothing was sent if the table could not be opened.
-        mayBeDone ||= table !== undefined && (knownOutcome ?? outcome) === 'unknown';
         const transient = kind === 'conflict' || kind === 'connection';
+        // Nothing was sent if the table could not be opened. A permanent error keeps its outcome, or it would count as an outage.
+        mayBeDone ||= table !== undefined && (transient ? (knownOutcome ?? outcome) : outcome) === 'unknown';
         // A wrapper that spreads the request loses `signal`, which is a getter.
         const isUnwanted = kind === 'connection' && request?.signal?.aborted === true;
         if (!transient || isUnwanted || systemClock.mono() >= deadline) {
