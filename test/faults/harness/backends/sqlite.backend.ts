@@ -28,7 +28,8 @@ export const sqliteBackend = defineBackend<SqliteFixture>({
   disruptions: {
     F53: ({ file }) => {
       const held = file.rows('SELECT name FROM nestjs_locked WHERE expires_at > 0');
-      file.execute('UPDATE nestjs_locked SET expires_at = 0');
+      // A worker may be writing at this moment.
+      file.execute('PRAGMA busy_timeout = 10000; UPDATE nestjs_locked SET expires_at = 0');
       return Promise.resolve(held.length);
     },
   },
