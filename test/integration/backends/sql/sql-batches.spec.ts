@@ -166,8 +166,9 @@ describe.each(SERVERS)('%s: batching of keys that wait for a connection', (_, en
     const proxy = await fixture.proxy();
     const locker = fixture.locker(proxy.url);
     await locker.ping();
-    const last = FILLER_KEYS.slice(-2).map((key) => (engine === 'postgres' ? key : Buffer.from(key).toString('hex')));
-    const dropBatchReply = () => proxy.dropNextReply((request) => last.every((key) => request.includes(key)));
+    const last = FILLER_KEYS.slice(-10).map((key) => (engine === 'postgres' ? key : Buffer.from(key).toString('hex')));
+    // On MariaDB, any two of the retried keys may get a session lock, and those are released outside the batch.
+    const dropBatchReply = () => proxy.dropNextReply((request) => last.filter((key) => request.includes(key)).length > 1);
     const [, leases] = await Promise.all([
       dropBatchReply(),
       Promise.all(FILLER_KEYS.map((key) => locker.acquire(key))),
