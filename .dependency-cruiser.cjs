@@ -23,6 +23,21 @@ const INTEGRATIONS = {
 const MONITORING_BASE = ['^lib/monitoring/(metrics/|[^/]+$)', CORE, '^lib/nest/', ...NEST];
 /** The folders in `lib/core/`, lowest first. */
 const CORE_LAYERS = ['util', 'contract', 'diagnostics', 'backend', 'lease', 'queue', 'operations', 'call', 'recipes'];
+/** The folders in `lib/nest/`, lowest first. */
+const NEST_FOLDERS = [
+  'metadata',
+  'results',
+  'schedule',
+  'service',
+  'messages',
+  'errors',
+  'invocation',
+  'decorators',
+  'lifecycle',
+  'module',
+  'dashboard',
+  'nestjs-locks',
+];
 const npm = (...names) => names.map((name) => `(^|/)node_modules/(@types/)?${name}/`);
 
 /**
@@ -138,6 +153,12 @@ module.exports = {
       ...NEST,
       NEST_LOCKS,
     ]),
+    ...NEST_FOLDERS.map((layer, index) => ({
+      name: `nest-${layer}-imports-only-lower-layers`,
+      severity: 'error',
+      from: { path: `^lib/nest/${layer}/` },
+      to: { path: NEST_LAYER, pathNot: `^lib/nest/(${NEST_FOLDERS.slice(0, index + 1).join('|')})/` },
+    })),
     {
       name: 'only-the-adapter-imports-nestjs-locks',
       severity: 'error',

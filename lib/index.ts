@@ -9,13 +9,13 @@
 export { memory, type MemoryOptions } from './backends/memory/index.js';
 export * from './core/index.js';
 
-export { getLocksToken, InjectLocks } from './nest/module/inject-locks.decorator.js';
+export { getLocksToken, InjectLocks } from './nest/decorators/inject-locks.decorator.js';
 export { LockExceptionFilter } from './nest/errors/lock-exception.filter.js';
 export { type HttpLockError, lockErrorToHttp } from './nest/errors/lock-error-to-http.js';
 export { LockInterceptor } from './nest/invocation/lock.interceptor.js';
 export { Leader, type LeaderOptions } from './nest/decorators/leader.decorator.js';
 export { LockKey } from './nest/decorators/lock-key.decorator.js';
-export type { ContextKey } from './nest/decorators/lock.metadata.js';
+export type { ContextKey } from './nest/metadata/lock.metadata.js';
 export { type PostponableJob, postponeWhenBusy } from './nest/messages/postpone-when-busy.js';
 export { LockModule } from './nest/module/lock.module.js';
 export type {
@@ -25,12 +25,12 @@ export type {
   LockOptionsFactory,
   ShutdownOptions,
   StoreOptions,
-} from './nest/module/lock.options.js';
-export type { DecoratorOptions, OnBusy, TickOptions } from './nest/invocation/lock.rule.js';
+} from './nest/service/lock.options.js';
+export type { DecoratorOptions, OnBusy, TickOptions } from './nest/metadata/lock.rule.js';
 export type { CronJobLike } from './nest/schedule/cron-job.js';
 export type { RunJobOptions } from './nest/schedule/job-table.js';
 export type { RuntimeJobOptions, ScheduledJob, ScheduleJobOptions } from './nest/schedule/runtime-jobs.js';
-export { LockService } from './nest/module/lock.service.js';
+export { LockService } from './nest/service/lock.service.js';
 export {
   composeLocked,
   Locked,

@@ -2,7 +2,7 @@ import type { DynamicModule, OnApplicationShutdown, OnModuleInit, Type } from '@
 import { DiscoveryModule, DiscoveryService, ModulesContainer } from '@nestjs/core';
 import type { Locker } from '../core/locker.js';
 import { getLeaderDefinitions } from '../nest/decorators/leader.decorator.js';
-import { getLockedMethods } from '../nest/decorators/lock.metadata.js';
+import { getLockedMethods } from '../nest/metadata/lock.metadata.js';
 import { ApplicationLocks, ApplicationLocksModule } from '../nest/lifecycle/application-locks.module.js';
 import { discoverInstances } from '../nest/lifecycle/instances.js';
 import { FARTHEST, setModuleDistance } from '../nest/lifecycle/module-order.js';

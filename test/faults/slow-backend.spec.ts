@@ -4,7 +4,7 @@ import { mysql } from '../../lib/backends/sql/mysql/index.js';
 import { postgres } from '../../lib/backends/sql/postgres/index.js';
 import { zookeeper } from '../../lib/backends/zookeeper/index.js';
 import { type LockBackend, Locker } from '../../lib/core/index.js';
-import { openLockers } from '../../lib/nest/module/open-lockers.js';
+import { openLockers } from '../../lib/nest/service/open-lockers.js';
 import { TcpProxy } from '../support/proxy/tcp-proxy.js';
 import { inBothDirections, type Toxic } from '../support/proxy/toxic.js';
 import { startRedis } from '../support/servers/redis-server.js';

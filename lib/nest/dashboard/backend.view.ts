@@ -8,7 +8,7 @@ import { parseIfToken, toClaim, toClaimKey } from '../../core/recipes/claims/cla
 import { GrantStore } from '../../core/recipes/claims/grant-store.js';
 import { systemClock } from '../../core/util/clock.js';
 import { ignoreErrors } from '../../core/util/ignore-errors.js';
-import { getLockerOptions } from '../module/locker.registry.js';
+import { getLockerOptions } from '../service/locker.registry.js';
 import type {
   BackendState,
   RevokeClaimRequest,

@@ -3,9 +3,9 @@ import type { ModuleRef } from '@nestjs/core';
 import { LockKeyError, LockOptionsError, LockUsageError } from '../../core/contract/errors.js';
 import { quote } from '../../core/util/record-text.js';
 import { isObject } from '../../core/util/is-object.js';
-import { DEFAULT_BACKEND } from '../module/default-backend.js';
-import type { Lockers } from '../module/lock.service.js';
-import { LOCKERS } from '../module/open-lockers.js';
+import { DEFAULT_BACKEND } from '../metadata/default-backend.js';
+import type { Lockers } from '../service/lock.service.js';
+import { LOCKERS } from '../service/open-lockers.js';
 import { BackendView } from './backend.view.js';
 import type {
   ClaimsResponse,

@@ -7,9 +7,9 @@ import type { LeadOptions } from '../../core/contract/options.js';
 import { parseBoolean } from '../../core/contract/option-checks.js';
 import { prepareLead } from '../../core/recipes/recipe-options.js';
 import { warnOnce } from '../../core/util/warn.js';
-import { DEFAULT_BACKEND } from '../module/default-backend.js';
+import { DEFAULT_BACKEND } from '../metadata/default-backend.js';
 import { injectLockService } from '../invocation/lock.binding.js';
-import { formatMethodName, listPrototypes } from './lock.metadata.js';
+import { formatMethodName, listPrototypes } from '../metadata/lock.metadata.js';
 import { withDecoratorContext } from './option-errors.js';
 
 /** Options of {@link Leader}. */

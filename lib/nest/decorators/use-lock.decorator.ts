@@ -1,9 +1,9 @@
 import { type ExecutionContext, UseInterceptors } from '@nestjs/common';
 import type { OnUnavailable, Taken, UnavailableOption } from '../../core/contract/options.js';
-import { applyDecorator, moveEnhancerFirst } from './enhancers.js';
+import { applyDecorator, moveEnhancerFirst } from '../metadata/enhancers.js';
 import { LockInterceptor } from '../invocation/lock.interceptor.js';
-import { registerMethodRule, type ContextKey, formatMethodName, setHandlerLock } from './lock.metadata.js';
-import { type DecoratorOptions, LockRule } from '../invocation/lock.rule.js';
+import { registerMethodRule, type ContextKey, formatMethodName, setHandlerLock } from '../metadata/lock.metadata.js';
+import { type DecoratorOptions, LockRule } from '../metadata/lock.rule.js';
 import { addErrorHandling } from '../invocation/error-handling.js';
 import { withDecoratorContext } from './option-errors.js';
 

@@ -1,7 +1,7 @@
 import type { CallHandler, ExecutionContext, NestInterceptor } from '@nestjs/common';
 import { catchError, type Observable, throwError } from 'rxjs';
 import { LockError } from '../../core/contract/errors.js';
-import { getRawResponse } from '../invocation/disconnect-signal.js';
+import { getRawResponse } from './raw-response.js';
 import { getDelivery } from '../messages/delivery.js';
 import { logLockError, markAsLogged } from './lock-error.log.js';
 import { lockErrorToHttp } from './lock-error-to-http.js';

@@ -1,7 +1,7 @@
 import { UseFilters, UseInterceptors } from '@nestjs/common';
 import { LockErrorInterceptor } from '../errors/lock-error.interceptor.js';
 import { LocalNonHttpErrorFilter, NonHttpErrorFilter } from '../errors/non-http-error.filter.js';
-import { applyDecorator, moveEnhancerFirst } from '../decorators/enhancers.js';
+import { applyDecorator, moveEnhancerFirst } from '../metadata/enhancers.js';
 
 const interceptor = new LockErrorInterceptor(false);
 const filter = new NonHttpErrorFilter();

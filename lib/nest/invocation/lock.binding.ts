@@ -1,8 +1,8 @@
 import { Inject } from '@nestjs/common';
 import type { Locker } from '../../core/locker.js';
 import { LockNotBoundError } from '../../core/contract/errors.js';
-import { getLocker, LockService, describeReplacement, getTransactionRunner } from '../module/lock.service.js';
-import type { TransactionRunner } from '../module/lock.transactions.js';
+import { getLocker, LockService, describeReplacement, getTransactionRunner } from '../service/lock.service.js';
+import type { TransactionRunner } from '../service/lock.transactions.js';
 
 /**
  * The property that holds an instance's LockService. NestJS prints the symbol's description when it cannot inject the

@@ -2,11 +2,11 @@ import { type CallHandler, type ExecutionContext, Injectable, type NestIntercept
 import { defaultIfEmpty, finalize, type Observable } from 'rxjs';
 import { validateKeyFunctionResult } from '../../keys/index.js';
 import { createDisconnectSignal } from './disconnect-signal.js';
-import { isSseHandler } from '../decorators/handler.kind.js';
+import { isSseHandler } from '../metadata/handler.kind.js';
 import { type RunUnderLock, lockObservable } from '../results/locked-result.js';
-import { getHandlerLock } from '../decorators/lock.metadata.js';
+import { getHandlerLock } from '../metadata/lock.metadata.js';
 import { getDelivery } from '../messages/delivery.js';
-import { getLocker, LockService, describeReplacement } from '../module/lock.service.js';
+import { getLocker, LockService, describeReplacement } from '../service/lock.service.js';
 import { LockNotBoundError } from '../../core/contract/errors.js';
 import { returnsObservable } from '../results/declared-result.js';
 

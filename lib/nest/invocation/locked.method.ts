@@ -3,7 +3,7 @@ import { getHandlerContext, runWithoutHandlerContext } from './handler-context.j
 import { lockPromise, lockObservable, type RunUnderLock, type StreamingOptions } from '../results/locked-result.js';
 import { getBoundLocker, getBoundTransactionRunner, warnIfInTransaction } from './lock.binding.js';
 import { LockUsageError } from '../../core/contract/errors.js';
-import type { LockCallback, LockedMethod, Method } from '../decorators/method.description.js';
+import type { LockCallback, LockedMethod, Method } from '../metadata/method.description.js';
 import { isAsyncGenerator, isObservableResult, getStream } from '../results/result.kind.js';
 import { promiseOrObservable } from '../results/undeclared-result.js';
 

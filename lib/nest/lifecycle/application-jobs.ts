@@ -5,15 +5,15 @@ import type { Locker } from '../../core/locker.js';
 import { ignoreCommittedTick } from '../../core/recipes/once/tick-fence.js';
 import { callWithAction, getMethodJob, type JobAction, missingScheduleError } from '../invocation/job.method.js';
 import { getBoundLockService } from '../invocation/lock.binding.js';
-import type { JobRule } from '../invocation/lock.rule.js';
-import { mayCallSuper, type LockedMember, getLockedMethods } from '../decorators/lock.metadata.js';
+import type { JobRule } from '../metadata/lock.rule.js';
+import { mayCallSuper, type LockedMember, getLockedMethods } from '../metadata/lock.metadata.js';
 import { isReadableCronJob, mergeDroppedTicks, onNewSchedule } from '../schedule/cron-job.js';
 import { getFullKey, getJobTable, type MethodJobEntry } from '../schedule/job-table.js';
 import { type DeclaredTimer, getDeclaredTimer, isValidInterval } from '../schedule/method.schedule.js';
 import { MountedTimers } from '../schedule/mounted-timers.js';
 import { discoverInstances } from './instances.js';
-import { getLocker } from '../module/lock.service.js';
-import { checkBackend } from './backend.check.js';
+import { getLocker } from '../service/lock.service.js';
+import { checkBackend } from '../service/backend.check.js';
 
 /** A `once: 'tick'` method of one instance. */
 interface MethodJob {

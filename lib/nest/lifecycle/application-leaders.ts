@@ -3,10 +3,10 @@ import { DiscoveryService, ModulesContainer } from '@nestjs/core';
 import { LockUsageError } from '../../core/contract/errors.js';
 import type { Lease } from '../../core/lease/lease.js';
 import { getBoundLockService } from '../invocation/lock.binding.js';
-import { formatMethodName } from '../decorators/lock.metadata.js';
+import { formatMethodName } from '../metadata/lock.metadata.js';
 import { type LeaderDefinition, getLeaderDefinitions, startedApplications } from '../decorators/leader.decorator.js';
 import { discoverInstances } from './instances.js';
-import { getLocker } from '../module/lock.service.js';
+import { getLocker } from '../service/lock.service.js';
 
 type LeaderInstance = Record<string | symbol, (lease: Lease) => unknown>;
 

@@ -1,7 +1,7 @@
 import { Injectable, Module, type OnApplicationShutdown } from '@nestjs/common';
 import { DiscoveryService, ModulesContainer } from '@nestjs/core';
 import { FARTHEST, setModuleDistance } from './module-order.js';
-import { LockerRegistry } from '../module/locker.registry.js';
+import { LockerRegistry } from '../service/locker.registry.js';
 import { ShutdownSequence } from './shutdown.sequence.js';
 
 /**

@@ -1,8 +1,8 @@
 import { Injectable, Logger, type OnApplicationBootstrap, type OnModuleInit } from '@nestjs/common';
 import { DiscoveryService, ModulesContainer } from '@nestjs/core';
-import { isRpcHandler } from '../decorators/handler.kind.js';
-import { getLockedMethods } from '../decorators/lock.metadata.js';
-import { LOCKERS } from '../module/open-lockers.js';
+import { isRpcHandler } from '../metadata/handler.kind.js';
+import { getLockedMethods } from '../metadata/lock.metadata.js';
+import { LOCKERS } from '../service/open-lockers.js';
 import { checkBullWorkers } from './bullmq-workers.js';
 import { discoverInstances } from './instances.js';
 import { warnAboutMissingInternal } from './missing-internal.js';

@@ -9,7 +9,7 @@ import {
   handlesEvents,
   hasMessageHandlers,
   describeUninterceptedMethod,
-} from '../decorators/handler.kind.js';
+} from '../metadata/handler.kind.js';
 import { bindLockService, getBoundLockService } from '../invocation/lock.binding.js';
 import {
   getHandlerLock,
@@ -17,15 +17,15 @@ import {
   type LockedMember,
   getLockedMethods,
   findUnlockedOverrides,
-} from '../decorators/lock.metadata.js';
+} from '../metadata/lock.metadata.js';
 import { checkCaches } from './cache.check.js';
 import { separateEventHandlers } from './event-dispatchers.js';
 import { StartupWarnings } from './startup.warnings.js';
 import { addFallbackErrorHandling } from '../invocation/error-handling.js';
 import { returnsPromise } from '../results/declared-result.js';
-import { DEFAULT_BACKEND } from '../module/default-backend.js';
-import { getLocker, LockService, getTransactionRunner } from '../module/lock.service.js';
-import { ApplicationTransactionRunner } from '../module/lock.transactions.js';
+import { DEFAULT_BACKEND } from '../metadata/default-backend.js';
+import { getLocker, LockService, getTransactionRunner } from '../service/lock.service.js';
+import { ApplicationTransactionRunner } from '../service/lock.transactions.js';
 
 /** Injection token of the GraphQLModule options. */
 const GRAPHQL_OPTIONS = 'GqlModuleOptions';

@@ -1,8 +1,8 @@
 import { Logger } from '@nestjs/common';
 import type { Locker } from '../../core/locker.js';
-import type { LockedMember } from '../decorators/lock.metadata.js';
+import type { LockedMember } from '../metadata/lock.metadata.js';
 import { withDecoratorContext } from '../decorators/option-errors.js';
-import { describeReplacement } from '../module/lock.service.js';
+import { describeReplacement } from '../service/lock.service.js';
 import { getShortestInterval } from '../schedule/method.schedule.js';
 
 /**

@@ -28,7 +28,7 @@ import type { Locker } from '../../core/locker.js';
 import { systemClock } from '../../core/util/clock.js';
 import { Fifo, type FifoEntry } from '../../core/util/fifo.js';
 import { exponentialDelay, jittered, sleep } from '../../core/util/retry.js';
-import { getLockerOptions } from '../module/locker.registry.js';
+import { getLockerOptions } from '../service/locker.registry.js';
 import { describeSource, isPermanent, type LockAttempt } from './lock-attempt.js';
 import { getMessageLog } from './message.log.js';
 

@@ -2,16 +2,16 @@ import { ConfigurableModuleBuilder, type DynamicModule, type Provider } from '@n
 import { APP_FILTER, APP_INTERCEPTOR, DiscoveryModule, ModuleRef, ModulesContainer } from '@nestjs/core';
 import { ApplicationLocks, ApplicationLocksModule } from '../lifecycle/application-locks.module.js';
 import { BackgroundTasksModule } from '../lifecycle/background-tasks.module.js';
-import { getLocksToken } from './inject-locks.decorator.js';
+import { getLocksToken } from '../decorators/inject-locks.decorator.js';
 import { LockErrorInterceptor } from '../errors/lock-error.interceptor.js';
 import { NonHttpErrorFilter } from '../errors/non-http-error.filter.js';
 import { LockExplorer } from '../lifecycle/lock.explorer.js';
-import type { LockModuleExtras, LockModuleOptions } from './lock.options.js';
-import { DEFAULT_BACKEND } from './default-backend.js';
-import { type Lockers, LockService } from './lock.service.js';
+import type { LockModuleExtras, LockModuleOptions } from '../service/lock.options.js';
+import { DEFAULT_BACKEND } from '../metadata/default-backend.js';
+import { type Lockers, LockService } from '../service/lock.service.js';
 import { LockShutdown } from '../lifecycle/lock.shutdown.js';
-import { LOCKERS, openLockers } from './open-lockers.js';
-import { ApplicationTransactionRunner } from './lock.transactions.js';
+import { LOCKERS, openLockers } from '../service/open-lockers.js';
+import { ApplicationTransactionRunner } from '../service/lock.transactions.js';
 
 const { ConfigurableModuleClass, MODULE_OPTIONS_TOKEN } = new ConfigurableModuleBuilder<LockModuleOptions>({
   moduleName: 'Lock',

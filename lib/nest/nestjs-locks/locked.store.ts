@@ -2,7 +2,7 @@ import { type FactoryProvider, Inject, Injectable, Logger, type OnApplicationBoo
 import { LocksStorage } from '@nestjs/locks';
 import { isOutage, LockOptionsError, LockShutdownError, LockUsageError } from '../../core/contract/errors.js';
 import type { Locker } from '../../core/locker.js';
-import { getLocker, LockService, describeReplacement } from '../module/lock.service.js';
+import { getLocker, LockService, describeReplacement } from '../service/lock.service.js';
 import { type Acquired, MarkLocks } from './mark-locks.js';
 
 /** The part of `LocksStorage` from `@nestjs/locks` that {@link LockedStore} uses. */

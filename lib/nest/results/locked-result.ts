@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { finished, type Readable } from 'node:stream';
 import { from, Observable, Subject, takeUntil } from 'rxjs';
 import { markCallUntraceable } from '../../core/call/unawaited-join.js';
-import type { LeaseOrSet } from '../invocation/lock.rule.js';
+import type { LeaseOrSet } from '../metadata/lock.rule.js';
 import { isAsyncGenerator, isObservableResult, isStreamedByNest, getStream } from './result.kind.js';
 
 // Decides how long a lock is held, depending on what the locked method returns. A plain value releases the lock

@@ -1,7 +1,7 @@
 import type { Provider } from '@nestjs/common';
 import { DiscoveryService, ModulesContainer } from '@nestjs/core';
 import type { Locker } from '../../core/locker.js';
-import { getLockedMethods } from '../../nest/decorators/lock.metadata.js';
+import { getLockedMethods } from '../../nest/metadata/lock.metadata.js';
 import { callWithAction } from '../../nest/invocation/job.method.js';
 import { separateEventHandlers } from '../../nest/lifecycle/event-dispatchers.js';
 import { discoverInstances } from '../../nest/lifecycle/instances.js';

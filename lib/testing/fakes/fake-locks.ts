@@ -1,8 +1,8 @@
 import type { Provider } from '@nestjs/common';
 import { bindLockService } from '../../nest/invocation/lock.binding.js';
-import { getLocksToken } from '../../nest/module/inject-locks.decorator.js';
-import { DEFAULT_BACKEND } from '../../nest/module/default-backend.js';
-import { LockService } from '../../nest/module/lock.service.js';
+import { getLocksToken } from '../../nest/decorators/inject-locks.decorator.js';
+import { DEFAULT_BACKEND } from '../../nest/metadata/default-backend.js';
+import { LockService } from '../../nest/service/lock.service.js';
 import { FakeKeys } from './fake-backend.js';
 import { discoverJobs } from './fake-jobs.js';
 import { FakeLocker } from './fake-locker.js';

@@ -1,7 +1,7 @@
 import { LockUsageError } from '../../core/contract/errors.js';
 import { encloses, fakeScopes } from '../../fencing/transaction/transaction-scopes.js';
-import type { LeaseOrSet } from '../../nest/invocation/lock.rule.js';
-import type { TransactionRunner } from '../../nest/module/lock.transactions.js';
+import type { LeaseOrSet } from '../../nest/metadata/lock.rule.js';
+import type { TransactionRunner } from '../../nest/service/lock.transactions.js';
 
 /**
  * Runs methods that have the `transaction` option without a transaction. A test supplies their `currentTransaction()`

@@ -35,8 +35,8 @@ import {
   memory,
   UseLock,
 } from 'nestjs-locked';
-import { LOCKERS } from '../../../lib/nest/module/open-lockers.js';
-import type { Lockers } from '../../../lib/nest/module/lock.service.js';
+import { LOCKERS } from '../../../lib/nest/service/open-lockers.js';
+import type { Lockers } from '../../../lib/nest/service/lock.service.js';
 import { Gate } from './gate.js';
 import { nextRefusal } from './refusal.js';
 

@@ -6,7 +6,7 @@ import { Controller, Get, Module, Param } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { setImmediate } from 'node:timers/promises';
 import { Locked, LockModule, LockService } from 'nestjs-locked';
-import { LOCKERS } from '../../../dist/lib/nest/module/open-lockers.js';
+import { LOCKERS } from '../../../dist/lib/nest/service/open-lockers.js';
 
 const [file] = process.argv.slice(2);
 const report = (event) => process.send(event);

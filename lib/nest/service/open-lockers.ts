@@ -3,10 +3,10 @@ import type { LockBackend } from '../../core/contract/backend.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import type { ConfiguredLockOptions } from '../../core/contract/options.js';
 import type { Locker } from '../../core/locker.js';
-import { DEFAULT_BACKEND } from './default-backend.js';
+import { DEFAULT_BACKEND } from '../metadata/default-backend.js';
 import type { Lockers } from './lock.service.js';
 import type { BackendSource, LockModuleOptions, StoreOptions } from './lock.options.js';
-import { checkBackend } from '../lifecycle/backend.check.js';
+import { checkBackend } from './backend.check.js';
 import { LockerRegistry } from './locker.registry.js';
 
 /** Options that the module handles itself. All others are lock defaults, which the Locker validates. */

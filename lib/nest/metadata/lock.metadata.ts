@@ -1,7 +1,7 @@
 import type { ExecutionContext } from '@nestjs/common';
 import { LockUsageError } from '../../core/contract/errors.js';
 import { isObject } from '../../core/util/is-object.js';
-import type { LockRule } from '../invocation/lock.rule.js';
+import type { LockRule } from './lock.rule.js';
 
 /**
  * Returns the lock key, or several keys, for a request.

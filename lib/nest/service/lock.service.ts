@@ -10,7 +10,7 @@ import {
   scheduleJob,
   type ScheduleJobOptions,
 } from '../schedule/runtime-jobs.js';
-import { DEFAULT_BACKEND } from './default-backend.js';
+import { DEFAULT_BACKEND } from '../metadata/default-backend.js';
 import type { TransactionRunner } from './lock.transactions.js';
 
 /** The Lockers of a LockModule, by backend name. */

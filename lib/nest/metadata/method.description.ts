@@ -1,4 +1,4 @@
-import type { LeaseOrSet, LockRule } from '../invocation/lock.rule.js';
+import type { LeaseOrSet, LockRule } from './lock.rule.js';
 
 /** Any decorated method. The decorator's signature has already checked its parameter and return types. */
 export type Method = (this: unknown, ...args: unknown[]) => unknown;

@@ -17,7 +17,7 @@ import type {
 } from '../../core/contract/options.js';
 import { MAX_PERMITS, prepare } from '../../core/contract/prepare.js';
 import { prepareJob } from '../../core/recipes/recipe-options.js';
-import { DEFAULT_BACKEND } from '../module/default-backend.js';
+import { DEFAULT_BACKEND } from './default-backend.js';
 
 /** The data source that `transaction: true` refers to. */
 const DEFAULT_DATA_SOURCE = 'default';

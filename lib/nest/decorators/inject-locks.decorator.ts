@@ -1,6 +1,6 @@
 import { Inject, type InjectionToken } from '@nestjs/common';
-import { DEFAULT_BACKEND } from './default-backend.js';
-import { LockService } from './lock.service.js';
+import { DEFAULT_BACKEND } from '../metadata/default-backend.js';
+import { LockService } from '../service/lock.service.js';
 
 /**
  * Returns the injection token of the LockService for a named backend. For the default backend, it is the LockService

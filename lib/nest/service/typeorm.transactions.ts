@@ -1,5 +1,5 @@
 import type { ModuleRef } from '@nestjs/core';
-import type { LeaseOrSet } from '../invocation/lock.rule.js';
+import type { LeaseOrSet } from '../metadata/lock.rule.js';
 import type { LockModuleOptions } from './lock.options.js';
 import type { OpenTransactionDetector } from './open-transaction.detector.js';
 

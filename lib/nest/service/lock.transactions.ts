@@ -19,7 +19,7 @@ import { clientScopes } from '../../fencing/transaction/current-transaction.js';
 import { findFenceTableProblem } from '../../fencing/transaction/startup-check.js';
 import { type AnyTransactionClient, isTransactionClient } from '../../fencing/transaction/transaction-client.js';
 import { UsageCheck } from '../../fencing/transaction/usage.check.js';
-import type { LeaseOrSet } from '../invocation/lock.rule.js';
+import type { LeaseOrSet } from '../metadata/lock.rule.js';
 import type { LockModuleOptions } from './lock.options.js';
 import { OpenTransactionDetector } from './open-transaction.detector.js';
 import { ScopedManagerFinder } from './scoped-manager.finder.js';
