@@ -12,13 +12,16 @@ Date.now = () => now;
 
 const cronTimers = new Set();
 const { setTimeout: realSetTimeout, clearTimeout: realClearTimeout } = globalThis;
-globalThis.setTimeout = (callback, ms, ...args) => {
-  if (callback.name !== 'callbackWrapper') return realSetTimeout(callback, ms, ...args);
-  const timer = { at: now + ms, callback };
-  cronTimers.add(timer);
-  return timer;
-};
-globalThis.clearTimeout = (timer) => cronTimers.delete(timer) || realClearTimeout(timer);
+// A plain assignment would change the types of these globals in the whole project.
+Object.assign(globalThis, {
+  setTimeout: (callback, ms, ...args) => {
+    if (callback.name !== 'callbackWrapper') return realSetTimeout(callback, ms, ...args);
+    const timer = { at: now + ms, callback };
+    cronTimers.add(timer);
+    return timer;
+  },
+  clearTimeout: (timer) => cronTimers.delete(timer) || realClearTimeout(timer),
+});
 
 /** The calls of the jobs' methods that have not been awaited yet, and the runs that have not been reported yet. */
 const calls = [];
