@@ -18,9 +18,16 @@ const ATTEMPTS = 8;
 
 /**
  * V8 allocates and frees compiled code on the heap unpredictably. With these flags it only interprets, and keeps the
- * bytecode.
+ * bytecode. It also compiles each function in advance, or a path that rarely runs would grow the heap for a long time.
  */
-const STEADY_HEAP_FLAGS = ['--expose-gc', '--no-opt', '--no-sparkplug', '--no-flush-bytecode'];
+const STEADY_HEAP_FLAGS = [
+  '--expose-gc',
+  '--no-opt',
+  '--no-sparkplug',
+  '--no-flush-bytecode',
+  '--no-lazy',
+  '--no-lazy-feedback-allocation',
+];
 
 interface Report {
   readonly cycles: number;
