@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Locker, type UsingOptions } from '../../../lib/core/index.js';
 import { type Engine, SqlFixture } from '../../support/fixtures/sql.fixture.js';
@@ -8,7 +9,9 @@ import { retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall
 import { backendFromUrl } from '../../support/clients/backend-from-url.js';
 
 /** The number of waiters that fit into a key's row, in addition to the holder. */
-const CAPACITY = { postgres: 54, mariadb: 4 };
+const CAPACITY = { postgres: 270, mariadb: 4 };
+/** The entries of a full queue that no locker stands behind. Hundreds of looping lockers would exhaust the machine. */
+const PLACEHOLDERS = { postgres: 250, mariadb: 0 };
 /** Waits per test. Each begins at another phase of the competing loop. */
 const WAITS = 6;
 
@@ -104,8 +107,10 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: fairness on a hot key', (eng
   });
 
   it(`queues ${CAPACITY[engine]} waiters, and serves everyone when there are more`, async () => {
-    await withLockers(CAPACITY[engine] + 3, async (lockers) => {
+    await withLockers(CAPACITY[engine] - PLACEHOLDERS[engine] + 3, async (lockers) => {
       const held = await fixture.locker().acquire('full', { lease: '60s' });
+      const placeholders = Array.from({ length: PLACEHOLDERS[engine] }, () => `${randomUUID()}|`).join('');
+      await fixture.sql(`UPDATE nestjs_locked SET owner = concat(owner, '${placeholders}') WHERE name = 'full'`);
       const served = new Set<Locker>();
       const loops = lockers.map(async (locker) => {
         while (served.size < lockers.length) await locker.using('full', { wait: '60s' }, () => served.add(locker));

@@ -34,10 +34,10 @@ const ASYNC_COMMIT_SUBQUERY = `(SELECT ${ASYNC_COMMIT}) AS lazily`;
 const IS_UNCONTENDED = 'l.owner IS NULL AND l.expires_at = 0 AND l.wanted_until = 0';
 
 /**
- * A waiter joins the queue only while the `owner` column is shorter than this, which admits 54 waiters. A long row
- * slows every release.
+ * A waiter joins the queue only while the `owner` column is shorter than this, which admits 270 waiters. A long row
+ * slows every release, but a full queue costs far more, because each release then wakes all waiters.
  */
-const MAX_QUEUE_CHARS = 2_000;
+const MAX_QUEUE_CHARS = 10_000;
 
 export const postgresMarkDialect: MarkDialect = {
   now: NOW,

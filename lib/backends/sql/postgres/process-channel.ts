@@ -4,26 +4,28 @@
  * statements compare whole names. docs/internals/storage-formats.md specifies it.
  */
 
-import { hash, randomBytes } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import { ENTRY_END } from '../table/lock-row.js';
 
 const CHANNEL_PREFIX = 'nestjs_locked_';
 const UUID_LENGTH = 36;
 const ID_LENGTH = 8;
+const RANDOM_UUID = /^[\da-f]{8}-[\da-f]{4}-4[\da-f]{3}-[\da-f]{4}-[\da-f]{12}$/;
 
 export class ProcessChannel {
   /** If two processes have the same ID, they only receive each other's notifications. */
   readonly #id = randomBytes(ID_LENGTH / 2).toString('hex');
   readonly name = CHANNEL_PREFIX + this.#id;
 
-  /** Returns the name under which this process stores an exclusive owner. An ID that is no UUID stays as it is. */
+  /** Returns the name under which this process stores an exclusive owner. Only version 4 UUIDs are changed. */
   toStoredName(owner: string): string {
-    return owner.length === UUID_LENGTH ? toNamePrefix(owner) + this.#id : owner;
+    return RANDOM_UUID.test(owner) ? toNamePrefix(owner) + this.#id : owner;
   }
 }
 
 /** Finds the name under which any process, of any version, has stored this owner. */
 export function findStoredName(owner: string, names: readonly string[]): string | undefined {
+  if (!RANDOM_UUID.test(owner)) return names.find((name) => name === owner);
   const prefix = toNamePrefix(owner);
   return names.find((name) => name === owner || name.startsWith(prefix));
 }
@@ -34,8 +36,11 @@ export function holderChannelSql(sharedChannel: string): string {
   return `CASE WHEN owner LIKE '________-____-8___-____-____________${ENTRY_END}%' THEN '${CHANNEL_PREFIX}' || ${id} ELSE ${sharedChannel} END`;
 }
 
-/** The owner is hashed, so that IDs that differ only in their last digits keep different names. */
+/**
+ * Keeps 90 random bits. The digits that the channel replaces are folded into the first ones, so that IDs that differ only
+ * there keep different names. A cryptographic hash would slow down every uncontended lock.
+ */
 function toNamePrefix(owner: string): string {
-  const hex = hash('sha256', owner);
-  return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-8${hex.slice(12, 15)}-8${hex.slice(15, 18)}-${hex.slice(18, 22)}`;
+  const folded = (parseInt(owner.slice(0, 8), 16) ^ parseInt(owner.slice(-ID_LENGTH), 16)) >>> 0;
+  return `${folded.toString(16).padStart(8, '0')}${owner.slice(8, 14)}8${owner.slice(15, -ID_LENGTH)}`;
 }

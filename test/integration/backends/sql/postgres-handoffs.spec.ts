@@ -76,6 +76,20 @@ describe('postgres: a handoff', () => {
     expect(new Set(payloads).size).toBe(payloads.length);
   }, 60_000);
 
+  it('serves 200 queued waiters in order', async () => {
+    const { table, acquire, release } = await connect();
+    const owners = Array.from({ length: 200 }, () => randomUUID());
+    await acquire();
+    for (const owner of owners) await table.acquire('k', owner, 1, LEASE_MS, true);
+    let released = await release();
+    for (const owner of owners) {
+      expect(released).toEqual({ hasWaiters: false, isHandedOff: true });
+      expect(isGrant(await table.acquire('k', owner, 1, LEASE_MS, true))).toBe(true);
+      released = await table.release('k', owner, RELEASE);
+    }
+    expect(await fixture.countHeld()).toBe(0);
+  });
+
   it('uses the shared channel for the entry of an older release', async () => {
     const [holder, older] = [await connect(), randomUUID()];
     await holder.acquire();
