@@ -3,20 +3,14 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import lockfile from 'proper-lockfile';
+import { withInstallLock } from './support/install-lock.mjs';
 import { install } from './support/install.mjs';
 import { main, ROOT } from './support/script.mjs';
 
 await main(async () => {
   const [name] = process.argv.slice(2);
   const cwd = join(ROOT, 'tools', name);
-  // The steps below block the event loop, so the lock is not renewed while they run.
-  const release = await lockfile.lock(cwd, {
-    lockfilePath: join(ROOT, `node_modules/.${name}.lock`),
-    stale: 600_000,
-    retries: { retries: 600, factor: 1 },
-  });
-  try {
+  await withInstallLock(name, () => {
     install(`tools/${name}`);
     // Prisma's native engines are not needed. Setting their paths stops Prisma from downloading them.
     const engines = {
@@ -35,7 +29,5 @@ await main(async () => {
       });
       writeFileSync(stamp, source);
     }
-  } finally {
-    await release();
-  }
+  });
 });

@@ -5,12 +5,12 @@ import { join, relative } from 'node:path';
 import pMap from 'p-map';
 import { buildForTests } from './support/build.mjs';
 import { installBetterSqlite3 } from './support/install.mjs';
+import { withInstallLock } from './support/install-lock.mjs';
 import { runOnNode } from './support/other-node.mjs';
 import { capture, run } from './support/run.mjs';
 import { main, ROOT, ScriptError } from './support/script.mjs';
 import { seconds, stage, stageDurations } from './support/stage.mjs';
-import { SCOPES, SUITES } from './support/suites.mjs';
-import { readTestOptions } from './support/test-options.mjs';
+import { readTestOptions, selectStages } from './support/test-options.mjs';
 import { failure, evaluateRun, verdict } from './support/verdict.mjs';
 
 const CHECKS = {
@@ -43,8 +43,8 @@ function printSlowest({ testResults }) {
   }
 }
 
-/** Runs all stages. A failed stage does not stop the later ones, unless they depend on it or Jest was interrupted. */
-async function runStages({ suite, jestArgs, filtersByName }) {
+/** Runs the stages. A failed stage does not stop the later ones, unless they depend on it or Jest was interrupted. */
+async function runStages(stages, { suite, filtersByName }) {
   const outcomes = [];
   const attempt = async (name, body) => {
     try {
@@ -57,19 +57,22 @@ async function runStages({ suite, jestArgs, filtersByName }) {
     }
   };
   const env = { LOCKED_ALL_ROUNDS: suite === 'all' ? '1' : '' };
-  const isFiltered = jestArgs.length > 0;
+  const has = (wanted) => stages.some(({ name }) => name === wanted);
+  const jestRuns = stages.filter(({ args }) => args);
 
-  if (!(await attempt('build', async () => ((await buildForTests()) ? '' : '(up to date)')))) return outcomes;
-  if (suite === 'default' || suite === 'all') {
+  if (has('checks') || jestRuns.length > 0) {
+    if (!(await attempt('build', async () => ((await buildForTests()) ? '' : '(up to date)')))) return outcomes;
+  }
+  if (has('checks')) {
     const check = ([name, [command, ...args]]) => attempt(name, async () => void (await capture(command, args)));
     await pMap(Object.entries(CHECKS), check, { concurrency: 2 });
   }
-  if (suite === 'all') {
-    if (!(await attempt('better-sqlite3', () => void Object.assign(env, installBetterSqlite3())))) return outcomes;
-    if (!isFiltered) await attempt('mutants', async () => void (await capture('node', ['scripts/mutants.mjs'])));
+  if (has('mutants')) await attempt('mutants', async () => void (await capture('node', ['scripts/mutants.mjs'])));
+  if (suite === 'all' && jestRuns.length > 0) {
+    const install = async () => void Object.assign(env, await withInstallLock('better-sqlite3', installBetterSqlite3));
+    if (!(await attempt('better-sqlite3', install))) return outcomes;
   }
-  const filtered = { specs: [...jestArgs, ...(SCOPES[suite] ?? [])] };
-  for (const [name, args] of Object.entries(isFiltered ? filtered : SUITES[suite])) {
+  for (const { name, args } of jestRuns) {
     let jest;
     await stage(name, async () => {
       jest = await runJest(args, env);
@@ -86,12 +89,13 @@ async function runStages({ suite, jestArgs, filtersByName }) {
 
 await main(async () => {
   const { node, rest, ...options } = readTestOptions(process.argv.slice(2));
+  const stages = selectStages(options);
   if (node !== undefined) return await runOnNode(node, ['scripts/test.mjs', ...rest]);
 
   // Read by .ci/run, and hidden from the processes that this script starts.
   const { LOCKED_OUTCOME_FILE: outcomeFile } = process.env;
   delete process.env.LOCKED_OUTCOME_FILE;
-  const outcomes = await runStages(options);
+  const outcomes = await runStages(stages, options);
   if (outcomeFile) writeFileSync(outcomeFile, JSON.stringify(outcomes));
   const { lines, exitCode } = verdict(outcomes);
   console.log([`Node ${process.version}: ${stageDurations()}`, ...lines].join('\n'));

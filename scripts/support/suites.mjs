@@ -13,15 +13,6 @@ const SLOW = [
   'test/integration/nest/jobs/timers.spec.ts',
   'test/integration/nest/traced.spec.ts',
 ];
-/** With all rounds, each of these specs keeps every core busy, so they run one at a time. */
-const CPU_BOUND = [
-  'test/faults/harness/',
-  'test/faults/samples/',
-  'test/faults/fleet/',
-  'test/e2e/',
-  'test/faults/refresh.spec.ts',
-  'test/faults/mixed-versions/mixed-fleet.mongodb.spec.ts',
-];
 /** Specs that only `test:all` runs. */
 export const ONLY_IN_ALL = [
   'old-drivers.spec.ts', // Installs old versions of all drivers.
@@ -39,17 +30,50 @@ export const ONLY_IN_ALL = [
 const except = (...paths) => `--testPathIgnorePatterns=/(${paths.join('|')})`;
 const within = (path) => `--testMatch=**/${path}${path.endsWith('/') ? '**/*.spec.ts' : ''}`;
 
+/** Returns the Jest arguments of each stage. A spec belongs to the first stage that has its path or one of its folders. */
+function divide(stages, excluded = []) {
+  const taken = [...excluded];
+  /** @type {Record<string, string[]>} */
+  const runs = {};
+  for (const [name, { paths, isSerial }] of Object.entries(stages)) {
+    runs[name] = paths.map(within);
+    if (taken.length > 0) runs[name].push(except(...taken));
+    if (isSerial) runs[name].push('--maxWorkers=1');
+    taken.push(...paths);
+  }
+  return runs;
+}
+
 /** The Jest runs of each command: stage name and arguments. */
 export const SUITES = {
   default: { specs: [except(FAULTS, ...SLOW, ...ONLY_IN_ALL)] },
-  slow: { 'slow specs': [...SLOW.map(within), except(...ONLY_IN_ALL)] },
-  faults: { faults: [within(FAULTS), except(...ONLY_IN_ALL)] },
-  all: {
-    'fault harness and e2e': [...CPU_BOUND.map(within), '--maxWorkers=1'],
-    specs: [except(...CPU_BOUND, ...SLOW)],
-    'slow specs': [...SLOW.map(within), except(...CPU_BOUND)],
-  },
+  slow: divide({ slow: { paths: SLOW } }, ONLY_IN_ALL),
+  faults: divide({ faults: { paths: [FAULTS] } }, ONLY_IN_ALL),
+  // With all rounds, each spec of a serial stage keeps every core busy.
+  all: divide({
+    'fault-matrix': { paths: ['test/faults/harness/harness.spec.ts'], isSerial: true },
+    harness: { paths: ['test/faults/harness/'], isSerial: true },
+    samples: {
+      paths: [
+        'test/e2e/',
+        'test/faults/samples/',
+        'test/faults/fleet/',
+        'test/faults/refresh.spec.ts',
+        'test/faults/mixed-versions/mixed-fleet.mongodb.spec.ts',
+      ],
+      isSerial: true,
+    },
+    transactions: { paths: ['test/faults/fencing/', 'test/integration/fencing/'] },
+    compatibility: { paths: ['test/package/', 'test/faults/mixed-versions/', 'test/faults/messages/'] },
+    faults: { paths: [FAULTS] },
+    specs: { paths: ['test/'] },
+  }),
 };
+
+const STAGES_WITHOUT_SPECS = { default: ['checks'], all: ['checks', 'mutants'] };
+
+/** Returns the names of a command's stages, in the order in which they run. */
+export const listStages = (suite) => [...(STAGES_WITHOUT_SPECS[suite] ?? []), ...Object.keys(SUITES[suite])];
 
 /** The specs among which a command's own Jest arguments select. Without an entry, they select among all specs. */
 export const SCOPES = { slow: SLOW.map(within), faults: [within(FAULTS)] };

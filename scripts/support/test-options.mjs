@@ -1,16 +1,42 @@
 import { ScriptError } from './script.mjs';
+import { listStages, SCOPES, SUITES } from './suites.mjs';
 
-const USAGE = 'npm test [-- [--node <major version>] [<spec file or folder> …] [<Jest option> …]]';
-const SUITES = ['--slow', '--faults', '--all'];
+const USAGE = 'npm test [-- [--node <major version>] [--stage <name>] [<spec file or folder> …] [<Jest option> …]]';
+const SUITE_FLAGS = ['--slow', '--faults', '--all'];
+
+const usageError = (message) => new ScriptError(`${message}\n${USAGE}`, 2);
+
+/** Returns the value of an option, and the other arguments. */
+function takeOption(args, name) {
+  const split = args.flatMap((arg) => (arg.startsWith(`${name}=`) ? [name, arg.slice(name.length + 1)] : arg));
+  const at = split.indexOf(name);
+  if (at !== split.lastIndexOf(name)) throw usageError(`${name} may be given only once.`);
+  return at < 0 ? [undefined, args] : [split[at + 1] ?? '', split.toSpliced(at, 2)];
+}
 
 /** Separates the arguments of the test script from those for Jest. `rest` is everything except `--node`. */
 export function readTestOptions(args) {
-  const at = args.indexOf('--node');
-  const node = at < 0 ? undefined : args[at + 1];
-  if (at >= 0 && !/^\d+$/.test(node ?? '')) throw new ScriptError(`--node needs a version, such as 24.\n${USAGE}`, 2);
-  const rest = at < 0 ? args : args.toSpliced(at, 2);
-  const suite = rest.find((arg) => SUITES.includes(arg))?.slice(2) ?? 'default';
-  const jestArgs = rest.filter((arg) => !SUITES.includes(arg));
+  const [node, rest] = takeOption(args, '--node');
+  if (node !== undefined && !/^\d+$/.test(node)) throw usageError('--node needs a version, such as 24.');
+  const [stage, others] = takeOption(rest, '--stage');
+  const suite = others.find((arg) => SUITE_FLAGS.includes(arg))?.slice(2) ?? 'default';
+  const jestArgs = others.filter((arg) => !SUITE_FLAGS.includes(arg));
   const filtersByName = jestArgs.some((arg) => /^(-t|--testNamePattern)\b/.test(arg));
-  return { node, rest, suite, filtersByName, jestArgs };
+  return { node, rest, suite, stage, filtersByName, jestArgs };
+}
+
+/** Returns the stages that the options select. A stage that runs specs has `args` for Jest. */
+export function selectStages({ suite, stage, jestArgs }) {
+  const stages = listStages(suite).map((name) => ({ name, args: SUITES[suite][name] }));
+  if (stage === undefined) {
+    return jestArgs.length === 0 ? stages : [{ name: 'specs', args: [...jestArgs, ...(SCOPES[suite] ?? [])] }];
+  }
+  const selected = stages.find(({ name }) => name === stage);
+  if (!selected) throw usageError(`--stage needs one of these names: ${listStages(suite).join(', ')}.`);
+  if (jestArgs.length === 0) return [selected];
+  if (!selected.args) throw usageError(`The stage ${stage} takes no arguments for Jest.`);
+  // Jest does not accept two numbers of workers.
+  const setsWorkers = (arg) => /^(-w|-i|--maxWorkers|--runInBand)\b/.test(arg);
+  const own = jestArgs.some(setsWorkers) ? selected.args.filter((arg) => !setsWorkers(arg)) : selected.args;
+  return [{ name: stage, args: [...jestArgs, ...own] }];
 }

@@ -7,6 +7,7 @@ async function listSpecs(runs: readonly string[][]): Promise<string[]> {
   for (const args of runs) {
     const { code, output } = await runNode(['node_modules/jest/bin/jest.js', '--listTests', '--json', ...args]);
     expect(code).toBe(0);
+    expect(JSON.parse(output)).not.toEqual([]);
     specs.push(...(JSON.parse(output) as string[]));
   }
   return specs.sort();

@@ -1,4 +1,5 @@
-import { readTestOptions } from '../../../scripts/support/test-options.mjs';
+import { SUITES } from '../../../scripts/support/suites.mjs';
+import { readTestOptions, selectStages } from '../../../scripts/support/test-options.mjs';
 
 describe('the arguments of npm test', () => {
   it.each([
@@ -23,5 +24,36 @@ describe('the arguments of npm test', () => {
 
   it.each([[['--node']], [['--node', 'latest']], [['--node', '../24']]])('rejects %j with an explanation', (args) => {
     expect(() => readTestOptions(args)).toThrow(/--node needs a version, such as 24/);
+  });
+});
+
+describe('the selection of stages', () => {
+  const select = (line: string) => selectStages(readTestOptions(line.split(' ')));
+
+  it('takes the checks, the mutants and all Jest runs by default', () => {
+    const runs = Object.entries(SUITES.all).map(([name, args]) => ({ name, args }));
+    expect(select('--all')).toEqual([{ name: 'checks' }, { name: 'mutants' }, ...runs]);
+  });
+
+  const MATRIX = '--testMatch=**/test/faults/harness/harness.spec.ts';
+
+  it.each([
+    ['--all --stage mutants', 'mutants', undefined],
+    ['--stage=checks --node=24', 'checks', undefined],
+    ['--all --stage fault-matrix', 'fault-matrix', [MATRIX, '--maxWorkers=1']],
+    ['--all --stage fault-matrix -t redis', 'fault-matrix', ['-t', 'redis', MATRIX, '--maxWorkers=1']],
+    ['--all --stage fault-matrix --maxWorkers=2', 'fault-matrix', ['--maxWorkers=2', MATRIX]],
+    ['--all sqlite', 'specs', ['sqlite']],
+  ])('takes one stage for %s', (line, name, args) => {
+    expect(select(line)).toEqual([{ name, args }]);
+  });
+
+  it.each([
+    ['--all --stage', /one of these names: checks, mutants, fault-matrix/],
+    ['--stage mutants', /one of these names: checks, specs\./],
+    ['--stage checks --stage specs', /only once/],
+    ['--stage checks sqlite', /takes no arguments/],
+  ])('rejects %s', (line, message) => {
+    expect(() => select(line)).toThrow(message);
   });
 });
