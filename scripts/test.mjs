@@ -1,4 +1,5 @@
 // `npm test`, `test:slow` (--slow), `test:faults` (--faults) and `test:all` (--all). CONTRIBUTING.md describes each one.
+// newest.mjs runs this script with --newest in its copy.
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
@@ -10,6 +11,7 @@ import { runOnNode } from './support/other-node.mjs';
 import { capture, run } from './support/run.mjs';
 import { main, ROOT, ScriptError } from './support/script.mjs';
 import { seconds, stage, stageDurations } from './support/stage.mjs';
+import { ENVIRONMENTS } from './support/suites.mjs';
 import { readTestOptions, selectStages } from './support/test-options.mjs';
 import { failure, evaluateRun, verdict } from './support/verdict.mjs';
 
@@ -56,7 +58,7 @@ async function runStages(stages, { suite, filtersByName }) {
       return false;
     }
   };
-  const env = { LOCKED_ALL_ROUNDS: suite === 'all' ? '1' : '' };
+  const env = { LOCKED_ALL_ROUNDS: '', ...ENVIRONMENTS[suite] };
   const has = (wanted) => stages.some(({ name }) => name === wanted);
   const jestRuns = stages.filter(({ args }) => args);
 

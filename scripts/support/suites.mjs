@@ -26,6 +26,15 @@ export const ONLY_IN_ALL = [
   'old-program.spec.ts', // Checks a fixture of other specs.
   'flash-sale-under-faults.spec.ts', // Combines faults that other specs inject one at a time.
 ];
+/** The specs that `test:newest` runs for the drivers of the backends. */
+const DRIVERS = [
+  'test/integration/backends/cassandra/adapter.cassandra.spec.ts',
+  'test/integration/backends/mongodb/',
+  'test/integration/backends/redis/',
+  'test/integration/backends/sql/',
+  'test/integration/backends/sqlite/',
+  'test/integration/backends/zookeeper/',
+];
 
 const except = (...paths) => `--testPathIgnorePatterns=/(${paths.join('|')})`;
 const within = (path) => `--testMatch=**/${path}${path.endsWith('/') ? '**/*.spec.ts' : ''}`;
@@ -68,6 +77,23 @@ export const SUITES = {
     faults: { paths: [FAULTS] },
     specs: { paths: ['test/'] },
   }),
+  newest: divide(
+    {
+      nest: { paths: ['test/integration/nest/', 'test/unit/nest/'] },
+      clients: { paths: ['test/integration/fencing/'] },
+      drivers: { paths: DRIVERS },
+      transactions: { paths: ['test/faults/fencing/accounting/', 'test/faults/fencing/differential/'] },
+      messages: { paths: ['test/faults/messages/'] },
+    },
+    // The first compares the lock files with the manual, and the second tests a page in the browser.
+    ['tested-versions.spec.ts', 'dashboard-page.spec.ts'],
+  ),
+};
+
+/** The environment of each command's specs. Only a full run includes every client and transport. */
+export const ENVIRONMENTS = {
+  all: { LOCKED_ALL_ROUNDS: '1' },
+  newest: { LOCKED_ALL_ROUNDS: '1', ACCOUNTING_SEEDS: '1', DIFFERENTIAL_SEEDS: '2' },
 };
 
 const STAGES_WITHOUT_SPECS = { default: ['checks'], all: ['checks', 'mutants'] };

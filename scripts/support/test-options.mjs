@@ -2,7 +2,7 @@ import { ScriptError } from './script.mjs';
 import { listStages, SCOPES, SUITES } from './suites.mjs';
 
 const USAGE = 'npm test [-- [--node <major version>] [--stage <name>] [<spec file or folder> …] [<Jest option> …]]';
-const SUITE_FLAGS = ['--slow', '--faults', '--all'];
+const SUITE_FLAGS = ['--slow', '--faults', '--all', '--newest'];
 
 const usageError = (message) => new ScriptError(`${message}\n${USAGE}`, 2);
 
@@ -25,18 +25,22 @@ export function readTestOptions(args) {
   return { node, rest, suite, stage, filtersByName, jestArgs };
 }
 
+/** Jest does not accept two numbers of workers, so the user's replaces that of the stage. */
+function addArguments(own, added) {
+  const setsWorkers = (arg) => /^(-w|-i|--maxWorkers|--runInBand)\b/.test(arg);
+  return [...added, ...(added.some(setsWorkers) ? own.filter((arg) => !setsWorkers(arg)) : own)];
+}
+
 /** Returns the stages that the options select. A stage that runs specs has `args` for Jest. */
 export function selectStages({ suite, stage, jestArgs }) {
-  const stages = listStages(suite).map((name) => ({ name, args: SUITES[suite][name] }));
-  if (stage === undefined) {
-    return jestArgs.length === 0 ? stages : [{ name: 'specs', args: [...jestArgs, ...(SCOPES[suite] ?? [])] }];
-  }
-  const selected = stages.find(({ name }) => name === stage);
-  if (!selected) throw usageError(`--stage needs one of these names: ${listStages(suite).join(', ')}.`);
-  if (jestArgs.length === 0) return [selected];
-  if (!selected.args) throw usageError(`The stage ${stage} takes no arguments for Jest.`);
-  // Jest does not accept two numbers of workers.
-  const setsWorkers = (arg) => /^(-w|-i|--maxWorkers|--runInBand)\b/.test(arg);
-  const own = jestArgs.some(setsWorkers) ? selected.args.filter((arg) => !setsWorkers(arg)) : selected.args;
-  return [{ name: stage, args: [...jestArgs, ...own] }];
+  const isFiltered = jestArgs.some((arg) => !arg.startsWith('--maxWorkers='));
+  if (stage === undefined && isFiltered) return [{ name: 'specs', args: [...jestArgs, ...(SCOPES[suite] ?? [])] }];
+
+  const names = listStages(suite).filter((name) => stage === undefined || name === stage);
+  if (names.length === 0) throw usageError(`--stage needs one of these names: ${listStages(suite).join(', ')}.`);
+  return names.map((name) => {
+    const own = SUITES[suite][name];
+    if (!own && isFiltered) throw usageError(`The stage ${name} takes no arguments for Jest.`);
+    return { name, args: own && addArguments(own, jestArgs) };
+  });
 }

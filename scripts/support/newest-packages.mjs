@@ -1,0 +1,25 @@
+/** The NestJS packages with their transports, the drivers and the ORMs. Compilers and test tools keep their versions. */
+const UPGRADED = [
+  /^@nestjs\/(?!cli$)/,
+  /^@(nestjs-cls|mikro-orm|prisma|sequelize|electric-sql|grpc|nats-io)\//,
+  /^(nestjs-cls|rxjs|reflect-metadata|bullmq|cron|kafkajs|amqplib|amqp-connection-manager|mqtt)$/,
+  /^(ioredis|redis)(-6)?$/,
+  /^(pg|postgres|mysql2|mariadb|libsql|mongodb|cassandra-driver|node-zookeeper-client)$/,
+  /^(typeorm|typeorm-transactional|prisma|drizzle-orm|kysely|kysely-postgres-js|knex|sequelize|mongoose)$/,
+];
+
+/** These stay in their major version, because another folder or an alias has the newest one. */
+const PREVIOUS_MAJORS = { '.': /^(@mikro-orm\/.*|ioredis|redis)$/, 'tools/clients': /^postgres$/ };
+
+export const UPGRADED_FOLDERS = ['.', 'tools/clients', 'tools/prisma'];
+
+/** Returns the packages to upgrade in a folder, each with its argument for `npm install`. */
+export function listUpgrades(folder, manifest) {
+  return Object.entries({ ...manifest.dependencies, ...manifest.devDependencies })
+    .filter(([name]) => UPGRADED.some((pattern) => pattern.test(name)))
+    .map(([name, range]) => {
+      const alias = /^npm:.+@/.exec(range)?.[0] ?? '';
+      const version = PREVIOUS_MAJORS[folder]?.test(name) ? /\d+/.exec(range)[0] : 'latest';
+      return { name, argument: `${name}@${alias}${version}` };
+    });
+}
