@@ -46,7 +46,7 @@ function printSlowest({ testResults }) {
 }
 
 /** Runs the stages. A failed stage does not stop the later ones, unless they depend on it or Jest was interrupted. */
-async function runStages(stages, { suite, filtersByName }) {
+async function runStages(stages, { suite, jestArgs, filtersByName }) {
   const outcomes = [];
   const attempt = async (name, body) => {
     try {
@@ -62,7 +62,8 @@ async function runStages(stages, { suite, filtersByName }) {
   const has = (wanted) => stages.some(({ name }) => name === wanted);
   const jestRuns = stages.filter(({ args }) => args);
 
-  if (has('checks') || jestRuns.length > 0) {
+  // For specs that the user selects, Jest's global setup decides whether to build.
+  if (has('checks') || (jestRuns.length > 0 && jestArgs.length === 0)) {
     if (!(await attempt('build', async () => ((await buildForTests()) ? '' : '(up to date)')))) return outcomes;
   }
   if (has('checks')) {

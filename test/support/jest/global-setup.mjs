@@ -1,8 +1,10 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buildForTests } from '../../../scripts/support/build.mjs';
+import { needsBuild } from './needs-build.mjs';
+import { selectedSpecs } from './sequencer.mjs';
 
 /**
  * Jest needs the first flag to load ES modules. The last one makes garbage collection less frequent. They are not in NODE_OPTIONS,
@@ -13,7 +15,9 @@ const NODE_FLAGS = ['--experimental-vm-modules', '--disable-warning=Experimental
 export default async function globalSetup(config) {
   enableEsModules(config);
   sharePreparedData();
-  if (needsBuild(config)) await buildForTests();
+  if (process.env.LOCKED_SKIP_BUILD) return;
+  // With another sequencer, the selection is unknown.
+  if (!selectedSpecs || needsBuild(selectedSpecs)) await buildForTests();
 }
 
 function enableEsModules({ runInBand, detectOpenHandles }) {
@@ -32,10 +36,4 @@ function sharePreparedData() {
   const folder = mkdtempSync(join(tmpdir(), 'nestjs-locked-prepared-'));
   process.env.LOCKED_PREPARED_DATA = folder;
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
-}
-
-/** Specs may start processes that load `dist`. To keep them quick, unit tests reuse any existing build. */
-function needsBuild({ rootDir, testPathPatterns: { patterns } }) {
-  const onlyUnitTests = patterns.length > 0 && patterns.every((pattern) => pattern.includes('test/unit'));
-  return !(onlyUnitTests && existsSync(join(rootDir, 'dist/lib'))) && !process.env.LOCKED_SKIP_BUILD;
 }

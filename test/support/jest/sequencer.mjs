@@ -11,12 +11,16 @@ const SLOW_FOLDERS = [
   'integration',
 ];
 
+/** The spec files of the current run. Jest passes them to the sequencer, but not to the global setup that follows. */
+export let selectedSpecs;
+
 /**
  * Runs the slowest specs first, so that no worker is still busy long after the others have finished. Jest sorts by the
  * durations of the previous run. In a fresh clone there are none, so the folder serves as an estimate.
  */
 export default class LongSpecsFirst extends Sequencer {
   sort(tests) {
+    selectedSpecs = tests.map(({ path }) => path);
     return super.sort(tests).toSorted((a, b) => getRank(a) - getRank(b));
   }
 }
