@@ -16,8 +16,8 @@ async function upgrade(copy, folder) {
   const read = (file) => JSON.parse(readFileSync(join(copy, folder, file), 'utf8'));
   const upgrades = listUpgrades(folder, read('package.json'));
   const before = read('package-lock.json').packages;
-  // --force accepts a new major version that the peer range of another package does not include yet.
-  const options = ['--include=dev', '--ignore-scripts', '--force'];
+  // The peer range of another package may not include a new version yet. With --force, npm can loop on such a conflict.
+  const options = ['--include=dev', '--ignore-scripts', '--legacy-peer-deps'];
   await npm(['install', ...options, ...upgrades.map(({ argument }) => argument)], join(copy, folder));
   const after = read('package-lock.json').packages;
   for (const { name } of upgrades) {
