@@ -1,18 +1,39 @@
 const FAULTS = 'test/faults/';
-/** The specs of `test:slow`. Add the slowest files here if `npm test` comes close to five minutes on two cores. */
-const SLOW = [
-  'test/package/',
-  'test/e2e/',
-  'test/integration/security/',
-  'test/integration/scripts/',
-  'test/integration/backends/operations.spec.ts',
-  'test/integration/backends/redis/redis-ioredis-6.spec.ts',
-  'test/integration/backends/redis/redis-quorum.spec.ts',
-  'test/integration/cli/commands.spec.ts',
+/** The specs of `npm test`, except those in `TOO_SLOW`. It has five minutes on two cores, including the installation. */
+const QUICK = [
+  'test/unit/',
+  'test/mutation/',
+  'test/integration/nest/',
+  'test/integration/backends/memory.spec.ts',
+  'test/integration/backends/redis/redis.spec.ts',
+  'test/integration/backends/sql/sql.spec.ts',
+  'test/integration/backends/sqlite/sqlite.spec.ts',
+  'test/integration/fencing/backends.spec.ts',
+  'test/integration/fencing/clients/commit.spec.ts',
+  'test/integration/fencing/clients/registration.spec.ts',
+  'test/integration/fencing/fenced-transaction.spec.ts',
+  'test/integration/fencing/fenced-update.spec.ts',
+  'test/integration/fencing/joined-repositories.spec.ts',
+];
+/** The slowest specs in the folders of `QUICK`. They run in `test:slow`. */
+const TOO_SLOW = [
+  'test/unit/backends/compare-and-swap/lock.record.spec.ts',
+  'test/unit/keys/key.property.spec.ts',
+  'test/unit/nest/cron.differential.spec.ts',
+  'test/unit/nest/delivery.spec.ts',
+  'test/integration/nest/call-outcome.spec.ts',
+  'test/integration/nest/dashboard/',
+  'test/integration/nest/event-handlers.spec.ts',
   'test/integration/nest/jobs/schedule-change.spec.ts',
   'test/integration/nest/jobs/timers.spec.ts',
+  'test/integration/nest/observe.spec.ts',
+  'test/integration/nest/on-unavailable.spec.ts',
+  'test/integration/nest/running-calls.spec.ts',
+  'test/integration/nest/shutdown.spec.ts',
   'test/integration/nest/traced.spec.ts',
 ];
+/** The specs of `test:slow` that mostly install packages or start whole applications. */
+const PACKAGE = ['test/package/', 'test/e2e/', 'test/integration/security/', 'test/integration/scripts/'];
 /** Specs that only `test:all` runs. */
 export const ONLY_IN_ALL = [
   'old-drivers.spec.ts', // Installs old versions of all drivers.
@@ -36,6 +57,8 @@ const DRIVERS = [
   'test/integration/backends/zookeeper/',
 ];
 
+const IN_NPM_TEST = `(?!${TOO_SLOW.join('|')})(${QUICK.join('|')})`;
+
 const except = (...paths) => `--testPathIgnorePatterns=/(${paths.join('|')})`;
 const within = (path) => `--testMatch=**/${path}${path.endsWith('/') ? '**/*.spec.ts' : ''}`;
 
@@ -55,8 +78,11 @@ function divide(stages, excluded = []) {
 
 /** The Jest runs of each command: stage name and arguments. */
 export const SUITES = {
-  default: { specs: [except(FAULTS, ...SLOW, ...ONLY_IN_ALL)] },
-  slow: divide({ slow: { paths: SLOW } }, ONLY_IN_ALL),
+  default: divide({ specs: { paths: QUICK } }, [...TOO_SLOW, ...ONLY_IN_ALL]),
+  slow: {
+    specs: [except(FAULTS, ...PACKAGE, IN_NPM_TEST, ...ONLY_IN_ALL)],
+    package: [...PACKAGE.map(within), except(...ONLY_IN_ALL)],
+  },
   faults: divide({ faults: { paths: [FAULTS] } }, ONLY_IN_ALL),
   // With all rounds, each spec of a serial stage keeps every core busy.
   all: divide({
@@ -102,4 +128,4 @@ const STAGES_WITHOUT_SPECS = { default: ['checks'], all: ['checks', 'mutants'] }
 export const listStages = (suite) => [...(STAGES_WITHOUT_SPECS[suite] ?? []), ...Object.keys(SUITES[suite])];
 
 /** The specs among which a command's own Jest arguments select. Without an entry, they select among all specs. */
-export const SCOPES = { slow: SLOW.map(within), faults: [within(FAULTS)] };
+export const SCOPES = { slow: [except(FAULTS, IN_NPM_TEST)], faults: [within(FAULTS)] };

@@ -1,4 +1,5 @@
-import { ONLY_IN_ALL, SUITES } from '../../../scripts/support/suites.mjs';
+import { existsSync, readFileSync } from 'node:fs';
+import { listStages, ONLY_IN_ALL, SUITES } from '../../../scripts/support/suites.mjs';
 import { runNode } from '../../support/processes/run-node.js';
 
 /** Returns the spec files of the given Jest runs. A file that belongs to two runs appears twice. */
@@ -23,4 +24,19 @@ describe('the stages of the test commands', () => {
     const onlyInAll = ONLY_IN_ALL.map((pattern) => `/${pattern}`);
     expect(await listSpecs([...runs, onlyInAll])).toEqual(await listSpecs([[]]));
   }, 120_000);
+
+  it('name only files and folders that exist', () => {
+    const paths = JSON.stringify(SUITES).match(/\btest\/[\w./-]*/g) ?? [];
+    expect(paths).toContain('test/unit/');
+    expect(paths.filter((path) => !existsSync(path))).toEqual([]);
+  });
+
+  it.each([
+    ['full.yml', 'all'],
+    ['newest.yml', 'newest'],
+  ])('each have a job in %s', (file, suite) => {
+    const lists = readFileSync(`.github/workflows/${file}`, 'utf8').matchAll(/\bstage: \[?(\w[\w, -]*)/g);
+    const jobs = [...lists].flatMap(([, names = '']) => names.trim().split(', '));
+    expect(jobs.sort()).toEqual(listStages(suite).sort());
+  });
 });

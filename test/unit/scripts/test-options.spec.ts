@@ -35,6 +35,13 @@ describe('the selection of stages', () => {
     expect(select('--all')).toEqual([{ name: 'checks' }, { name: 'mutants' }, ...runs]);
   });
 
+  it('keeps all stages if only the number of workers is set', () => {
+    expect(select('--maxWorkers=2')).toEqual([
+      { name: 'checks' },
+      { name: 'specs', args: ['--maxWorkers=2', ...SUITES.default['specs']!] },
+    ]);
+  });
+
   const MATRIX = '--testMatch=**/test/faults/harness/harness.spec.ts';
 
   it.each([
