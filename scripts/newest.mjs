@@ -18,7 +18,11 @@ async function upgrade(copy, folder) {
   const before = read('package-lock.json').packages;
   // The peer range of another package may not include a new version yet. With --force, npm can loop on such a conflict.
   const options = ['--include=dev', '--ignore-scripts', '--legacy-peer-deps'];
-  await npm(['install', ...options, ...upgrades.map(({ argument }) => argument)], join(copy, folder));
+  const install = (args) => npm(['install', ...options, ...args], join(copy, folder));
+  await install(upgrades.filter(({ follows }) => !follows).map(({ argument }) => argument));
+  for (const { name, follows } of upgrades.filter(({ follows }) => follows)) {
+    await install([`${name}@${read(`node_modules/${follows}/package.json`).version}`]);
+  }
   const after = read('package-lock.json').packages;
   for (const { name } of upgrades) {
     const [locked, newest] = [before, after].map((packages) => packages[`node_modules/${name}`].version);

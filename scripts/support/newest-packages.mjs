@@ -11,15 +11,18 @@ const UPGRADED = [
 /** These stay in their major version, because another folder or an alias has the newest one. */
 const PREVIOUS_MAJORS = { '.': /^(@mikro-orm\/.*|ioredis|redis)$/, 'tools/clients': /^postgres$/ };
 
+/** These work only in the same version as another package, but their newest version can be ahead of it. */
+const SAME_VERSION_AS = { prisma: '@prisma/client', '@mikro-orm/core': '@mikro-orm/postgresql' };
+
 export const UPGRADED_FOLDERS = ['.', 'tools/clients', 'tools/prisma'];
 
-/** Returns the packages to upgrade in a folder, each with its argument for `npm install`. */
+/** Returns the packages to upgrade in a folder, each with its argument for `npm install` and any package it follows. */
 export function listUpgrades(folder, manifest) {
   return Object.entries({ ...manifest.dependencies, ...manifest.devDependencies })
     .filter(([name]) => UPGRADED.some((pattern) => pattern.test(name)))
     .map(([name, range]) => {
       const alias = /^npm:.+@/.exec(range)?.[0] ?? '';
       const version = PREVIOUS_MAJORS[folder]?.test(name) ? /\d+/.exec(range)[0] : 'latest';
-      return { name, argument: `${name}@${alias}${version}` };
+      return { name, argument: `${name}@${alias}${version}`, follows: SAME_VERSION_AS[name] };
     });
 }
