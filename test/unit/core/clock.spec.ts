@@ -46,7 +46,8 @@ describe('systemClock', () => {
   });
 
   test('renews the longest lease about three times per lease, not in a hot loop', async () => {
-    const fixture = new Fixture();
+    // A whole day of heartbeats would take seconds.
+    const fixture = new Fixture({ heartbeat: false });
     await fixture.locker.acquire('k', { lease: '24h' });
     await fixture.clock.advance(86_400_000);
     expect(fixture.backend.count('renew')).toBeLessThanOrEqual(4);
