@@ -3,7 +3,7 @@ import { getMedian, getRatio, LOCKED } from './comparisons.js';
 import { renderLoadHeadline, renderWaits } from './load-blocks.js';
 import { getCommand, PLAN } from './plan.js';
 import { readResult } from './results.js';
-import { renderSaleBlocks } from './sale-blocks.js';
+import { renderSaleBlocks, renderSaleHeadline } from './sale-blocks.js';
 
 const NEW_KEYS = 'redis-new-keys';
 const HOT_KEY = 'redis-contended';
@@ -51,20 +51,32 @@ function renderEnvironment(): string {
   ].join('\n');
 }
 
+/** The text must not say which lock is faster, because the next measurement can change that. */
 function renderHeadlines(): string {
   const times = (benchmark: string, metric: string): string => ratio(benchmark, metric).replace(/ ×.*/, ' times');
   return [
-    'Requests for one key arrive at random on 8 instances, and each holds the lock for 5 ms. Only one request in a hundred',
-    `waits longer than this (\`${getCommand('redis-load-120')}\`):`,
+    '**A whole sale** locks a product, reads its stock, writes it and commits. Four processes sell in a loop, and each round',
+    'trip takes at least 1 ms. nestjs-locked uses TypeORM and a fenced transaction, and locks in Redis, as `SET NX` does',
+    '(`npm run bench -- postgres-sale mariadb-sale`):',
+    '',
+    renderSaleHeadline(),
+    '',
+    '**Prefer [a row lock](docs/guides/do-i-need-a-lock.md#a-row-lock) if the work is one short transaction on a row that exists**,',
+    'as this sale is: it is just as safe, and needs no extra round trips. Use nestjs-locked if the work includes another',
+    'system or several transactions, or if waiters must not occupy database connections. `SET NX` does not stop the late',
+    'write of a paused holder.',
+    '',
+    '**Waiting for a busy key.** Requests for one key arrive at random on 8 instances, and each holds the lock for 5 ms. One',
+    `request in a hundred waits longer than the p99 wait (\`${getCommand('redis-load-120')}\`):`,
     '',
     renderLoadHeadline(),
     '',
-    'The other Redis locks retry every millisecond. The built-in locks of PostgreSQL and MariaDB are faster, because they',
+    'The other Redis locks retry every millisecond. The built-in locks of PostgreSQL and MariaDB',
     'write nothing to disk, but they have no lease and no fencing token.',
     '',
     `On Redis, a lock that nobody else wants takes ${times(NEW_KEYS, 'p50 µs')} as long as a bare \`SET NX\` and its release. When 4`,
-    `processes with 25 callers each do nothing but take one key, nestjs-locked is ${times(HOT_KEY, 'grants/s')} as fast as \`SET NX\`,`,
-    'because most grants stay within a process.',
+    `processes with 25 callers each do nothing but take one key, nestjs-locked is ${times(HOT_KEY, 'grants/s')} as fast as \`SET NX\`.`,
+    'In that workload, most grants stay within a process.',
   ].join('\n');
 }
 

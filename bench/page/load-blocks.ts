@@ -45,5 +45,5 @@ export function renderLoadHeadline(): string {
     });
     return [label, getRate(benchmark), `${wait(benchmark, LOCKED)} ms`, others.join('; ')];
   });
-  return formatTable(['Backend', 'Requests per second', LOCKED, 'Other locks on that backend'], rows);
+  return formatTable(['Backend', 'Requests per second', `p99 wait, ${LOCKED}`, 'p99 wait, other locks'], rows);
 }

@@ -40,6 +40,18 @@ function renderAddedTrips(): string {
   );
 }
 
+/** The table of README.md. */
+export function renderSaleHeadline(): string {
+  const workloads = { 'one product': 'busy: sales/s', 'a new product each time': 'new: sales/s' };
+  const rows = ENGINES.flatMap((engine) =>
+    Object.entries(workloads).map(([workload, metric]) => [
+      `${ENGINE_NAMES[engine]}, ${workload}`,
+      ...[WITH_TYPEORM, ROW_LOCK, SET_NX].map((name) => formatValue(getMedian(`${engine}-sale`, name, metric))),
+    ]),
+  );
+  return formatTable(['Sales per second', `${LOCKED}, fenced`, 'Row lock', '`SET NX`, unfenced'], rows);
+}
+
 export function renderSaleBlocks(): Record<string, string> {
   return {
     sales: ENGINES.map(renderSales).join('\n\n'),

@@ -7,7 +7,8 @@ import { Locked } from 'nestjs-locked';
 export class SeatsService {
   @Locked('seat:<seat>')
   async book(seat: string): Promise<string> {
-    const booked = await readFile('bookings.txt', { encoding: 'utf8', flag: 'a+' }); // creates a missing file
+    await appendFile('bookings.txt', ''); // creates a missing file
+    const booked = await readFile('bookings.txt', 'utf8');
     if (booked.split('\n').includes(seat)) return `Seat ${seat} is taken`;
     await new Promise((resolve) => setTimeout(resolve, 500)); // the payment
     await appendFile('bookings.txt', `${seat}\n`);

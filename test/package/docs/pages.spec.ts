@@ -24,7 +24,7 @@ const FIGURE_BLOCKS = [
   { name: 'fault figures', page: 'docs/reference/faults.md' },
 ];
 
-/** The pages that the overview at the top of README.md must link to. */
+/** The pages that README.md must link to. */
 const FEATURE_GUIDES = [
   ...['getting-started', 'fencing', 'shared-locks', 'jobs', 'caches', 'message-consumers', 'testing', 'monitoring'],
   ...['command-line', 'dashboard', 'do-i-need-a-lock', 'migrating', 'choose-a-backend'],
@@ -50,16 +50,16 @@ it('no guide or backend page is longer than 250 lines', () => {
 describe('README.md', () => {
   const readme = texts.get('README.md') ?? '';
 
-  it('shows the installation, the example and the test command on its first screen', () => {
-    const [first = ''] = readme.split('\n## ');
-    expect(first.trimEnd().split('\n').length).toBeLessThanOrEqual(60);
-    for (const text of ['npm install ', '@Locked(', 'LockModule.forRoot(', '`npm test`']) expect(first).toContain(text);
+  it('shows the example, the installation and the commands of a clone on its first screen, in that order', () => {
+    const lines = readme.split('\n');
+    expect(lines.slice(0, 12).join('\n')).toContain('@Locked(');
+    expect(lines.slice(0, 60).join('\n')).toMatch(/LockModule\.forRoot\(.*^npm install .*^npm start .*^npm test /ms);
   });
 
-  it('links to every feature on its first two screens', () => {
-    const screens = readme.split('\n').slice(0, 100).join('\n');
+  it('links to every feature before it lists the guarantees', () => {
+    const [overview = ''] = readme.split('\n## Guarantees\n');
     const targets = FEATURE_GUIDES.map((guide) => `docs/guides/${guide}.md`);
-    expect(targets.filter((target) => !screens.includes(`](${target}`))).toEqual([]);
+    expect(targets.filter((target) => !overview.includes(`](${target}`))).toEqual([]);
   });
 
   describe('headline figures', () => {

@@ -63,7 +63,7 @@ describe('runs the snippet, which needs no server, at', () => {
 
 for (const program of programs.filter(hasTests)) await import(program.path);
 
-describe('the example of README.md', () => {
+describe('the example of README.md that needs no server', () => {
   it('has the same text as the files in scripts/apps/example', () => {
     expect(example.map(({ file }) => file)).toHaveLength(3);
     for (const { code, copy } of example) expect(copy).toBe(code);
