@@ -10,6 +10,11 @@ import { findUndocumented } from './undocumented.mjs';
 const NOTICE = '<!-- Generated from the TSDoc in lib/ by `npm run api:update`. Do not edit. -->';
 const INDEX = 'README.md';
 const HELPERS = 'Helper types';
+/** Exported, but only the compiler's checks of `@Locked` use them. */
+const EXPORTED_HELPERS = ['Verdict', 'Wrong'];
+/** A page with at least this many headings has an index that describes the symbols in `DESCRIBED_SECTIONS`. */
+const LONG_PAGE_HEADINGS = 20;
+const DESCRIBED_SECTIONS = ['Decorators', 'Classes', 'Functions'];
 
 /** A symbol belongs to the first section that accepts it. */
 const SECTIONS = {
@@ -46,9 +51,13 @@ export async function generatePages() {
 
 function getSections({ symbols, helpers }) {
   const titles = Object.keys(SECTIONS);
-  const getTitle = (symbol) => titles.find((title) => SECTIONS[title](symbol));
-  const sections = titles.map((title) => [title, symbols.filter((symbol) => getTitle(symbol) === title)]);
-  return [...sections, [HELPERS, helpers]].filter(([, members]) => members.length > 0);
+  const getTitle = (symbol) =>
+    helpers.includes(symbol) || EXPORTED_HELPERS.includes(symbol.name)
+      ? HELPERS
+      : titles.find((title) => SECTIONS[title](symbol));
+  return [...titles, HELPERS]
+    .map((title) => [title, [...helpers, ...symbols].filter((symbol) => getTitle(symbol) === title)])
+    .filter(([, members]) => members.length > 0);
 }
 
 function writeIndex(entryPoints, links) {
@@ -69,9 +78,14 @@ function writePage(entry, entryPoints, links) {
   const writer = new SymbolWriter(entry.page, links);
   const list = (symbols) => symbols.map((symbol) => writer.link(symbol)).join(', ');
   const sections = getSections(entry);
+  const isLong = entry.symbols.flatMap(listHeadings).length >= LONG_PAGE_HEADINGS;
   const contents = sections
     .filter(([title]) => title !== HELPERS)
-    .map(([title, all]) => `- **${title}:** ${list(all)}`);
+    .map(([title, all]) =>
+      isLong && DESCRIBED_SECTIONS.includes(title)
+        ? [`- **${title}:**`, ...all.map((symbol) => `  - ${writer.indexEntry(symbol)}`)].join('\n')
+        : `- **${title}:** ${list(all)}`,
+    );
   const reExports = entryPoints.flatMap(({ specifier, page, symbols }) => {
     const shared = symbols.filter((symbol) => entry.reExports.includes(symbol));
     const names = shared.length === symbols.length ? 'all exports' : list(shared);
@@ -80,14 +94,21 @@ function writePage(entry, entryPoints, links) {
   return [
     `# ${entry.specifier}`,
     writer.comment(entry.module.comment),
-    `The [index](${INDEX}) lists the other entry points. This one exports:`,
+    ...(isLong ? ['## Index'] : []),
+    `The [overview](${INDEX}) lists the other entry points. This one exports:`,
     [...contents, ...reExports].join('\n'),
     ...sections.flatMap(([title, symbols]) => [
       `## ${title}`,
-      ...(title === HELPERS ? ['These types appear in the signatures above, but cannot be imported.'] : []),
+      ...(title === HELPERS ? [introduceHelpers(entry, writer)] : []),
       ...symbols.map((symbol) => writer.symbol(symbol)),
     ]),
   ];
+}
+
+function introduceHelpers({ symbols }, writer) {
+  const exported = symbols.filter(({ name }) => EXPORTED_HELPERS.includes(name)).map((symbol) => writer.link(symbol));
+  const exceptions = exported.length > 0 ? `, except for ${exported.join(' and ')}` : '';
+  return `These types appear in the signatures above, but cannot be imported${exceptions}.`;
 }
 
 async function formatPage(name, parts) {

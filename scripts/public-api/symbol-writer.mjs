@@ -69,6 +69,22 @@ export class SymbolWriter {
     return this.#links.code(this.#page, getTitle(symbol), symbol);
   }
 
+  /** Writes one line with a link to the symbol, the first sentence of its comment, and links to its methods. */
+  indexEntry(symbol) {
+    // The main overload has the longest description. It is not always the first: `Locked` starts with a special case.
+    const [comment] = [getComment(symbol), ...(symbol.signatures ?? []).flatMap((each) => each.comment ?? [])].sort(
+      (a, b) => this.#text(b.summary).length - this.#text(a.summary).length,
+    );
+    const [sentence] = this.#text(comment.summary).split(/(?<=\.)\s+(?=[A-Z`[])|\n\n|\n(?=- |```)/);
+    const description = comment.getTag('@deprecated')
+      ? 'Deprecated.'
+      : sentence.replaceAll('\n', ' ').replace(/:$/, '.');
+    const methods = getMembers(symbol)
+      .filter(isMethod)
+      .map((method) => this.#links.code(this.#page, `${printName({ name: method.name, flags: {} })}()`, method));
+    return `${this.link(symbol)}: ${description}${methods.length > 0 ? ` Methods: ${methods.join(', ')}.` : ''}`;
+  }
+
   /** Writes the summary, followed by a list of the parameters and tags that have a description. */
   comment(comment, parameters = []) {
     const items = [

@@ -47,6 +47,24 @@ it('no guide or backend page is longer than 250 lines', () => {
   expect(guides.filter(([, text]) => text.trimEnd().split('\n').length > 250).map(([name]) => name)).toEqual([]);
 });
 
+describe('the API reference', () => {
+  it.each([
+    ['nestjs-locked', '#lockmoduleforroot'],
+    ['core', '#lockerusing'],
+  ])('the index of %s links to methods, such as %s', (page, anchor) => {
+    expect(getSection(`docs/api/${page}.md`, 'Index')).toContain(`](${anchor})`);
+  });
+
+  it('describes Locked by its main overload, not by the one for scheduled methods', () => {
+    expect(getSection('docs/api/nestjs-locked.md', 'Index')).toMatch(/\(#locked\): (?!.*scheduled).*\block\b/);
+  });
+
+  it.each(['Verdict', 'Wrong'])('lists %s among the helper types, in the last section', (name) => {
+    const lastSection = texts.get('docs/api/nestjs-locked.md')?.split('\n## ').at(-1);
+    expect(lastSection).toMatch(new RegExp(`^Helper types\n.*\n### ${name}\n`, 's'));
+  });
+});
+
 describe('README.md', () => {
   const readme = texts.get('README.md') ?? '';
 
