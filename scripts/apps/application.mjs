@@ -2,16 +2,17 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'nod
 import { join } from 'node:path';
 import { capture, npm } from '../support/run.mjs';
 import { ROOT, ScriptError } from '../support/script.mjs';
+import { bundle } from './bundle.mjs';
 import { fetchResponses } from './requests.mjs';
 
 const QUIET = ['--no-audit', '--no-fund', '--loglevel=error'];
-/** Optional packages that NestJS only loads if the application uses them. */
-const EXTERNAL_PACKAGES = ['@nestjs/microservices', '@nestjs/websockets', 'class-validator', 'class-transformer'];
 
 /** A user's application: a project created by `nest new`, plus the example from README.md. */
 export class Application {
   #folder;
   #recipe;
+  /** The file that starts the built application. */
+  #main;
 
   /** @param {import('./applications.mjs').Recipe} recipe */
   constructor(folder, recipe) {
@@ -71,17 +72,13 @@ export class Application {
 
   async build() {
     await this.#npm('run', 'build');
-    if (!this.#recipe.bundled) return;
-    const external = EXTERNAL_PACKAGES.map((name) => `--external:${name}`);
-    const esbuild = ['dist/main.js', '--bundle', '--platform=node', '--outfile=../bundle/main.js', ...external];
-    await this.#npm('exec', '--', 'esbuild', ...esbuild);
-    if (!/\btransfer\(from\d+,/.test(readFileSync(join(this.#folder, '../bundle/main.js'), 'utf8')))
-      throw new ScriptError('esbuild did not rename `from`, so the transfer no longer checks a renamed parameter.');
+    this.#main = this.#recipe.bundled
+      ? await bundle(this.#folder, this.#isModule())
+      : join(this.#folder, 'dist/main.js');
   }
 
   /** Starts the application twice, and calls its locked methods over HTTP. */
   async checkResponses() {
-    const main = this.#recipe.bundled ? '../bundle/main.js' : 'dist/main.js';
     const paths = ['/seats/12A', '/seats/12A'];
     const expected = ['Seat 12A is taken', 'Seat 12A is yours'];
     if (this.#recipe.typeorm) {
@@ -92,7 +89,7 @@ export class Application {
       paths.push('/transfers/alice/bob');
       expected.push('account:alice to account:bob');
     }
-    const responses = await fetchResponses(join(this.#folder, main), paths, this.#folder);
+    const responses = await fetchResponses(this.#main, paths, this.#folder);
     if (String(responses.sort()) !== String(expected))
       throw new ScriptError(`Unexpected responses: ${responses.join(', ')}`);
   }
@@ -118,8 +115,11 @@ export class Application {
 
   /** Removes `.js` from relative imports in CommonJS projects, where the Jest of older starters cannot resolve it. */
   #adaptImports(text) {
-    const { type } = JSON.parse(readFileSync(join(this.#folder, 'package.json'), 'utf8'));
-    return type === 'module' ? text : text.replace(/from '(\.[^']*)\.js'/g, "from '$1'");
+    return this.#isModule() ? text : text.replace(/from '(\.[^']*)\.js'/g, "from '$1'");
+  }
+
+  #isModule() {
+    return JSON.parse(readFileSync(join(this.#folder, 'package.json'), 'utf8')).type === 'module';
   }
 
   #edit(file, change) {

@@ -23,6 +23,7 @@ export const APPLICATIONS = {
   'nest-11-pnpm': { cli: 11, manager: 'pnpm', versions: { typescript: '~5.7.3' } },
   'typeorm-0.3': { cli: 11, typeorm: true, packages: ['@nestjs/typeorm@11', 'typeorm@0.3'] },
   'older-starter': { cli: 10, redis: true, versions: { ...withNestVersion('^11.0.0'), 'reflect-metadata': '^0.1.13' } },
-  esbuild: { cli: 11, redis: true, bundled: true, packages: ['esbuild'] },
+  esbuild: { cli: 12, redis: true, bundled: true, packages: ['esbuild'] },
+  'esbuild-commonjs': { cli: 11, redis: true, bundled: true, packages: ['esbuild'] },
   'git-url': { cli: 11, fromGit: true },
 };
