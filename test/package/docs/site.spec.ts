@@ -3,14 +3,22 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { findDeadSiteLinks } from '../../../scripts/support/site-links.mjs';
+import { IS_FULL_RUN } from '../../support/rounds.js';
+import { describeSiteInBrowser } from './site-in-browser.js';
 
-it('`npm run docs:build` builds the site below a path, with the pages that llms.txt lists', async () => {
-  await execa('npm', ['run', 'docs:build'], { env: { DOCS_BASE: '/manual/' } });
-  const listed = [...readFileSync('.tmp/site/llms.txt', 'utf8').matchAll(/\]\(\/manual\/(.+)\)/g)];
-  const paths = listed.map(([, path = '']) => path);
-  expect(paths).toContain('docs/guides/getting-started.md');
-  for (const path of paths) expect(readFileSync(join('.tmp/site', path), 'utf8')).toBe(readFileSync(path, 'utf8'));
-}, 600_000);
+describe('the site that `npm run docs:build` builds below a path', () => {
+  beforeAll(() => execa('npm', ['run', 'docs:build'], { env: { DOCS_BASE: '/manual/' } }), 600_000);
+
+  it('has the pages that llms.txt lists', () => {
+    const listed = [...readFileSync('.tmp/site/llms.txt', 'utf8').matchAll(/\]\(\/manual\/(.+)\)/g)];
+    const paths = listed.map(([, path = '']) => path);
+    expect(paths).toContain('docs/guides/getting-started.md');
+    for (const path of paths) expect(readFileSync(join('.tmp/site', path), 'utf8')).toBe(readFileSync(path, 'utf8'));
+  });
+
+  // These tests install Chromium. In a spec file of their own, they would need a second build in the same folders.
+  if (IS_FULL_RUN) describeSiteInBrowser('.tmp/site', '/manual/');
+});
 
 it('finds the dead links, anchors and images of a site', () => {
   const folder = mkdtempSync(join(tmpdir(), 'site-'));

@@ -1,7 +1,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import ts from 'typescript';
 
-/** A TypeScript block of README.md or of a page under docs/. */
+/** A TypeScript block of README.md, of the site's landing page or of a page under docs/. */
 export interface Snippet {
   /** For example `README.md` or `docs/reference/errors.md`. */
   readonly page: string;
@@ -21,7 +21,7 @@ export async function readPages(): Promise<Map<string, Snippet[]>> {
   const docs = (await readdir('docs', { recursive: true }))
     .filter((name) => name.endsWith('.md'))
     .map((name) => `docs/${name}`);
-  const pages = ['README.md', ...docs.sort()].map(
+  const pages = ['README.md', 'tools/docs/home.md', ...docs.sort()].map(
     async (page) => [page, extractSnippets(page, await readText(page))] as const,
   );
   return new Map(await Promise.all(pages));

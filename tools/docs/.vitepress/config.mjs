@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { slug } from 'github-slugger';
 import { defineConfig } from 'vitepress';
 import { readContents, toLlmsText, toSidebar } from './contents.mjs';
+import { search } from './search.mjs';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const { name, description, version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
@@ -17,20 +18,17 @@ export default defineConfig({
   base: process.env.DOCS_BASE ?? '/',
   head: [['link', { rel: 'icon', href: `data:image/svg+xml,${encodeURIComponent(ICON)}` }]],
   srcDir: root,
-  srcExclude: readdirSync(root)
-    .filter((path) => !PUBLISHED.includes(path))
-    .flatMap((path) => [path, `${path}/**`]),
+  srcExclude: [
+    ...readdirSync(root).filter((path) => ![...PUBLISHED, 'tools'].includes(path)),
+    ...readdirSync(join(root, 'tools')).flatMap((name) => (name === 'docs' ? [] : `tools/${name}`)),
+  ].flatMap((path) => [path, `${path}/**`]),
   outDir: join(root, '.tmp/site'),
-  rewrites: { 'README.md': 'index.md' },
+  rewrites: { 'tools/docs/home.md': 'index.md' },
   // scripts/docs.mjs checks the links of the built pages, with their anchors.
   ignoreDeadLinks: true,
   markdown: {
     // A link to a heading must work both here and on GitHub.
     anchor: { slugify: (heading) => slug(heading) },
-    config(markdown) {
-      const normalize = markdown.normalizeLink.bind(markdown);
-      markdown.normalizeLink = (link) => normalize(link.replace(/^((?:\.\.\/)+)README\.md/, '/index.md'));
-    },
   },
   vite: {
     // The pages are outside this folder, so its packages cannot be found from there.
@@ -41,13 +39,14 @@ export default defineConfig({
   },
   themeConfig: {
     nav: [
+      { text: 'Overview', link: '/README.md' },
       { text: 'Quick start', link: '/docs/guides/getting-started.md' },
       { text: 'API', link: '/docs/api/README.md' },
       { text: version, link: '/CHANGELOG.md' },
     ],
     sidebar: toSidebar(contents),
     outline: [2, 3],
-    search: { provider: 'local' },
+    search,
   },
   // llms.txt links to the Markdown of the pages.
   buildEnd({ outDir, site }) {

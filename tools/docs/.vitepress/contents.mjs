@@ -2,16 +2,30 @@
 import { readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 
+const API_INDEX = 'docs/api/README.md';
+
 /** Returns each `##` heading with the pages that are listed under it. Paths are relative to `root`. */
 export function readContents(root) {
   const [, ...sections] = readFileSync(join(root, 'docs/README.md'), 'utf8').split(/^## /m);
   return sections.map((section) => ({
     title: section.slice(0, section.indexOf('\n')),
-    pages: [...section.matchAll(/^( *)- \[(.+?)\]\((.+?)\)/gm)].map(([, indent, title, link]) => ({
-      title: title.replaceAll('`', ''),
-      path: posix.join('docs', link),
-      isNested: indent !== '',
-    })),
+    pages: [...section.matchAll(/^( *)- \[(.+?)\]\((.+?)\)/gm)]
+      .map(([, indent, title, link]) => ({
+        title: title.replaceAll('`', ''),
+        path: posix.join('docs', link),
+        isNested: indent !== '',
+      }))
+      .flatMap((page) => (page.path === API_INDEX ? [page, ...readApiPages(root)] : page)),
+  }));
+}
+
+/** Returns the page of each entry point, from the table in the generated index. */
+function readApiPages(root) {
+  const rows = readFileSync(join(root, API_INDEX), 'utf8').matchAll(/^\| \[`(.+?)`\]\((.+?)\)/gm);
+  return [...rows].map(([, entryPoint, link]) => ({
+    title: posix.basename(entryPoint),
+    path: posix.join('docs/api', link),
+    isNested: true,
   }));
 }
 
