@@ -24,7 +24,7 @@ type OldLock = (clients: Redis[], key: string) => Promise<Release | undefined>;
 
 /** Returns the backend options of each `LockModule.forRoot()` call under a heading. */
 async function readOptions(heading: string): Promise<Options[]> {
-  const calls = (await readCodeBlocks(PAGE, heading)).join('').match(/^LockModule\.forRoot.*/gm) ?? [];
+  const calls = (await readCodeBlocks(PAGE, heading)).join('').match(/^LockModule\.forRoot[^;]*/gm) ?? [];
   return calls.map((call) =>
     Object.fromEntries([...call.matchAll(/(\w+): '([^']*)'/g)].map(([, name = '', value = '']) => [name, value])),
   );
@@ -35,7 +35,7 @@ const [forRedlockQuorum = {}, forRedlockMutex = {}] = await readOptions('Several
 const [forMutex = {}] = await readOptions('From redis-semaphore');
 const [forSetNx = {}] = await readOptions('From a hand-written SET NX');
 const [setNxExample = ''] = await readCodeBlocks(PAGE, 'From a hand-written SET NX');
-const [, releaseScript = ''] = /RELEASE = "(.*)"/.exec(setNxExample) ?? [];
+const [, releaseScript = ''] = /RELEASE = `([^`]*)`/.exec(setNxExample) ?? [];
 
 /** The options after step 2 of the rolling deployment. */
 const toStep2 = ({ compat: _compat, foreignRetry: _foreignRetry, ...options }: Options): Options => options;
@@ -58,9 +58,9 @@ const withMutex: OldLock = ([client], key) => tryOnce(new Mutex(client as Redis,
 const withRedlockMutex: OldLock = (clients, key) => tryOnce(new RedlockMutex(clients, key, ONE_ATTEMPT));
 
 const withSetNx: OldLock = async ([client], key) => {
-  const [redisKey, owner] = [`locks:${key}`, randomUUID()];
-  if ((await client?.set(redisKey, owner, 'PX', 30_000, 'NX')) !== 'OK') return undefined;
-  return async () => await client?.eval(releaseScript, 1, redisKey, owner);
+  const owner = randomUUID();
+  if ((await client?.set(key, owner, 'PX', 30_000, 'NX')) !== 'OK') return undefined;
+  return async () => await client?.eval(releaseScript, 1, key, owner);
 };
 
 const MIGRATIONS = [

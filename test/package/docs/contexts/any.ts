@@ -17,6 +17,7 @@ export const from = 'a';
 export const to = 'b';
 export const amount = 5;
 
+export const buildReport = (_id: string): Promise<string> => Promise.resolve('a report');
 export const readAll = (): Promise<string> => Promise.resolve('a report');
 
 @Module({})

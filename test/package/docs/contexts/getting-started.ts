@@ -16,8 +16,6 @@ export class Stock {
   remaining!: number;
 }
 
-export const buildReport = (_id: string): Promise<string> => Promise.resolve('a report');
-
 const options = {
   type: 'better-sqlite3',
   driver: sqliteDriver(),

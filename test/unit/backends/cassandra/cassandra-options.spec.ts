@@ -149,7 +149,8 @@ describe('cassandra()', () => {
 
 describe('lockTableCql()', () => {
   it('returns the statement that the docs show', async () => {
-    expect(await readFile('docs/backends/cassandra.md', 'utf8')).toContain(`\n${lockTableCql('shop')};\n`);
+    const page = await readFile('docs/backends/cassandra.md', 'utf8');
+    expect(page.replaceAll('\n  ', ' ')).toContain(`\n${lockTableCql('shop')};\n`);
   });
 
   it('quotes both names, and rejects anything but a plain identifier', () => {
