@@ -10,7 +10,7 @@ const SEARCHES = Object.entries({
   timeout: 'guides/locks/busy-and-outages.html#timeout',
   retry: 'guides/locks/busy-and-outages.html#timeout',
   409: 'guides/locks/busy-and-outages.html#timeout',
-  503: 'guides/runbook.html#the-backend-is-down',
+  503: 'guides/locks/busy-and-outages.html',
   ttl: 'guides/locks/leases.html',
   extend: 'guides/locks/leases.html',
   install: 'guides/getting-started.html',

@@ -17,7 +17,7 @@ const boostDocument = (url, term, { title, titles: parentTitles }) => {
   if (/\/docs\/(guides|backends)\//.test(url)) return weight;
   // A full name, such as `LockBusyError`, finds its definition.
   const isDefinition = isHeading && /[a-z][A-Z]|_/.test(title);
-  return weight * (isDefinition || url.includes('/docs/reference/') ? 0.4 : 0.15);
+  return weight * (isDefinition || url.includes('/docs/reference/') ? 0.35 : 0.15);
 };
 
 export const search = {
