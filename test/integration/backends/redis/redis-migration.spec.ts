@@ -192,7 +192,7 @@ describe('a hand-written SET NX', () => {
   });
 
   it('causes LockLostError if it deletes the lock of a new instance', async () => {
-    const work = startInstance(forSetNx).using(KEY, () => client.del(`locks:${KEY}`));
+    const work = startInstance(forSetNx).using(KEY, () => client.del(KEY));
     await expect(work).rejects.toMatchObject({ code: 'LOCK_LOST' });
   });
 });
