@@ -168,7 +168,8 @@ describe.each(SERVERS)('%s: batching of keys that wait for a connection', (_, en
     await locker.ping();
     const last = FILLER_KEYS.slice(-10).map((key) => (engine === 'postgres' ? key : Buffer.from(key).toString('hex')));
     // On MariaDB, any two of the retried keys may get a session lock, and those are released outside the batch.
-    const dropBatchReply = () => proxy.dropNextReply((request) => last.filter((key) => request.includes(key)).length > 1);
+    const dropBatchReply = () =>
+      proxy.dropNextReply((request) => last.filter((key) => request.includes(key)).length > 1);
     const [, leases] = await Promise.all([
       dropBatchReply(),
       Promise.all(FILLER_KEYS.map((key) => locker.acquire(key))),
