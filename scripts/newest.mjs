@@ -21,7 +21,8 @@ async function upgrade(copy, folder) {
   const install = (args) => npm(['install', ...options, ...args], join(copy, folder));
   await install(upgrades.filter(({ follows }) => !follows).map(({ argument }) => argument));
   for (const { name, follows } of upgrades.filter(({ follows }) => follows)) {
-    await install([`${name}@${read(`node_modules/${follows}/package.json`).version}`]);
+    const { version, dependencies } = read(`node_modules/${follows}/package.json`);
+    await install([`${name}@${dependencies?.[name] ?? version}`]);
   }
   const after = read('package-lock.json').packages;
   for (const { name } of upgrades) {

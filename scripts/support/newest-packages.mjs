@@ -11,8 +11,8 @@ const UPGRADED = [
 /** These stay in their major version, because another folder or an alias has the newest one. */
 const PREVIOUS_MAJORS = { '.': /^(@mikro-orm\/.*|ioredis|redis)$/, 'tools/clients': /^postgres$/ };
 
-/** These work only in the same version as another package, but their newest version can be ahead of it. */
-const SAME_VERSION_AS = { prisma: '@prisma/client', '@mikro-orm/core': '@mikro-orm/postgresql' };
+/** Each of these gets the version that the other package depends on, or else the version of that package. */
+const FOLLOWS = { prisma: '@prisma/client', '@mikro-orm/core': '@mikro-orm/postgresql', cron: '@nestjs/schedule' };
 
 export const UPGRADED_FOLDERS = ['.', 'tools/clients', 'tools/prisma'];
 
@@ -23,6 +23,6 @@ export function listUpgrades(folder, manifest) {
     .map(([name, range]) => {
       const alias = /^npm:.+@/.exec(range)?.[0] ?? '';
       const version = PREVIOUS_MAJORS[folder]?.test(name) ? /\d+/.exec(range)[0] : 'latest';
-      return { name, argument: `${name}@${alias}${version}`, follows: SAME_VERSION_AS[name] };
+      return { name, argument: `${name}@${alias}${version}`, follows: FOLLOWS[name] };
     });
 }
