@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import type { Server } from 'node:http';
 import { ConflictException, Injectable, type INestApplication, Scope } from '@nestjs/common';
 import { ApolloDriver, type ApolloDriverConfig } from '@nestjs/apollo';
@@ -117,7 +118,16 @@ describe('GraphQL', () => {
   it('reports a busy field with the message for developers, because NestJS runs no filters for field resolvers', async () => {
     const body = await app.get(LockService).using('stock:7', () => execute('{ order(id: "7") { id stock } }'));
     const message = expect.stringContaining('The lock is held by another caller.');
-    expect(body).toEqual({ data: null, errors: [{ ...busyError('order.stock'), message }] });
+    const busy = busyError('order.stock');
+    const { version } = JSON.parse(readFileSync('node_modules/@nestjs/apollo/package.json', 'utf8')) as {
+      version: string;
+    };
+    // Later versions replace the code of every HttpException.
+    const originalError = { code: 'LOCK_BUSY', message: busy.message, statusCode: 409 };
+    const extensions = version.startsWith('14.0.')
+      ? busy.extensions
+      : { code: 'INTERNAL_SERVER_ERROR', status: 409, originalError };
+    expect(body).toEqual({ data: null, errors: [{ ...busy, message, extensions }] });
     expect(JSON.stringify(body)).not.toContain('stock:7');
   });
 
