@@ -1,4 +1,4 @@
 export { InjectRepository } from '@nestjs/typeorm';
 export { typeorm } from 'nestjs-locked/typeorm';
 export { DataSource, Repository } from 'typeorm';
-export { Stock } from './getting-started.js';
+export { Item } from './readme.js';
