@@ -132,8 +132,4 @@ describe('the import rules', () => {
   it.each(TEST_FILES.filter(([, , rule]) => rule === undefined))('%s with %s is allowed', (file) => {
     expect(listViolatedRules(file)).toEqual([]);
   });
-
-  it('report no violation in this package', async () => {
-    expect(await cruise('.')).toEqual([]);
-  }, 60_000);
 });

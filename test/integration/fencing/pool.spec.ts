@@ -6,13 +6,13 @@ import { detached } from '../../../lib/core/index.js';
 import { Gate } from '../nest/gate.js';
 import { FencingFixture, createLocker, createStock } from './fencing.fixture.js';
 
-/** One pool has a connection timeout, and the other waits indefinitely. */
+/** One pool has a timeout, which also limits the time to connect. The other waits until `maxHold` ends the lease. */
 const POOLS = [
-  ['postgres', { max: 1, connectionTimeoutMillis: 300 }, { code: 'LOCK_BACKEND', outcome: 'not-applied' }],
-  ['mariadb', { connectionLimit: 1 }, { code: 'LOCK_LOST', reason: 'maxHold' }],
+  ['postgres', { max: 1, connectionTimeoutMillis: 2_500 }, '1m', { code: 'LOCK_BACKEND', outcome: 'not-applied' }],
+  ['mariadb', { connectionLimit: 1 }, '1s', { code: 'LOCK_LOST', reason: 'maxHold' }],
 ] as const;
 
-describe.each(POOLS)('a fenced transaction on an exhausted %s pool', (engine, extra, expected) => {
+describe.each(POOLS)('a fenced transaction on an exhausted %s pool', (engine, extra, maxHold, expected) => {
   let fixture: FencingFixture;
   let dataSource: DataSource;
 
@@ -27,7 +27,7 @@ describe.each(POOLS)('a fenced transaction on an exhausted %s pool', (engine, ex
     const gate = new Gate();
     const other = dataSource.transaction(() => gate.pass());
     await gate.entered;
-    const work = createLocker().using(key, { maxHold: '1s' }, (lease) =>
+    const work = createLocker().using(key, { maxHold }, (lease) =>
       fencedTransaction(dataSource, lease, () => Promise.resolve()),
     );
     await expect(work).rejects.toMatchObject(expected);
