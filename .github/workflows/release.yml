@@ -64,7 +64,10 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 24
-          registry-url: https://registry.npmjs.org
+      - name: Use the token for npm's default registry
+        run: |
+          registry=$(npm config get registry)
+          echo "${registry#https:}:_authToken=\${NODE_AUTH_TOKEN}" >> ~/.npmrc
       - uses: actions/download-artifact@v5
         with:
           name: release
