@@ -3,6 +3,7 @@ import { systemClock } from '../../../lib/core/util/clock.js';
 import type { LockBackend } from '../../../lib/core/index.js';
 import { Locker } from '../../../lib/core/index.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 import { CallTracker } from './call-tracker.js';
 import type { Command, ModelParameters } from './commands.js';
 import { ModelRunner } from './model-runner.js';
@@ -74,8 +75,7 @@ export class RealModel extends ModelRunner<RealClient, RealTrackedLease> {
     );
     const model = new RealModel(backend, name, proxies);
     try {
-      // A server that has just started can take longer than a whole run to answer its first requests.
-      await Promise.all(model.clients.map(({ locker }, i) => locker.using(`${name}-warm-up-${i}`, () => undefined)));
+      await Promise.all(model.clients.map(({ locker }, i) => warmUp(locker, `${name}-warm-up-${i}`)));
       for (const command of commands) {
         await model.execute('key' in command ? model.#withKeyPrefix(command) : command);
         // Lets a caller receive a granted lease before the next command can abort the call.
@@ -137,4 +137,9 @@ export class RealModel extends ModelRunner<RealClient, RealTrackedLease> {
     for (let step = 0; step < MAX_STEPS && this.unsettled > 0; step++) await sleep(STEP_MS);
     if (this.unsettled > 0) this.report.addViolation(`${this.unsettled} lockers did not close`);
   }
+}
+
+/** A server that has just started can take longer than a whole run, or a ZooKeeper session, to answer a request. */
+function warmUp(locker: Locker, key: string): Promise<void> {
+  return pollUntil('the server is ready for a run', () => locker.using(key, () => true));
 }

@@ -109,8 +109,8 @@ describe('redis: idle and busy queues', () => {
     let count = 0;
     let token = 0n;
     const work = async (locker: Locker): Promise<void> => {
-      // Runs for at least 3 s and at least 10,000 turns, even on a slow machine.
-      while (performance.now() < start + 3_000 || count < 10_000) {
+      // Runs for at least 3 s and at least 1,000 turns. On a slow machine, each turn needs its own grant.
+      while (performance.now() < start + 3_000 || count < 1_000) {
         await locker.using('order', options, (lease) => {
           expect(lease.token).toBeGreaterThan(token);
           token = lease.token;

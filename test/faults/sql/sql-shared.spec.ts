@@ -129,25 +129,17 @@ describe.each(SQL_BACKEND_NAMES)('%s: shared locks', (name) => {
   });
 
   it('passes from writer to writer before a reader that arrived at the same time', async () => {
-    /** Readers yield to writers for this long. After that, a reader may go first. */
-    const YIELD_MS = 100;
-    const round = async (): Promise<void> => {
+    for (let round = 0; round < 10; round++) {
       key = randomUUID();
       const held = await acquireOrFail(backend!, { key });
-      const served: { role: string; afterMs: number }[] = [];
-      const since = performance.now();
-      const waiting = [{ key, ...SHARED }, { key }].map(async (overrides) => {
-        await waitFor(otherBackend!, overrides).served;
-        served.push({ role: 'mode' in overrides ? 'reader' : 'writer', afterMs: performance.now() - since });
-      });
+      // A reader yields until 100 ms after `since`. A later `since` makes the order independent of the machine's speed.
+      const reader = waitFor(otherBackend!, { key, ...SHARED, since: performance.now() + LEASE_MS });
+      const writer = waitFor(otherBackend!, { key });
       await pollUntil('a writer is waiting', async () => (await table.readStatus(key))?.isWriterWaiting === true);
       await held.release({ used: 1 });
-      await Promise.all(waiting);
-      const { role, afterMs } = served[0]!;
-      if (role === 'reader') assertInTime('A handoff that went to the reader', afterMs, YIELD_MS);
-      expect(role).toBe('writer');
-    };
-    for (let i = 0; i < 10; i++) await retryOnStall(round);
+      const [writerToken, readerToken] = await Promise.all([writer.served, reader.served]);
+      expect(writerToken).toBeLessThan(readerToken!);
+    }
   });
 
   it('keeps a writer’s wait marker when a reader with a stale snapshot writes its own', async () => {
@@ -282,19 +274,20 @@ async function untilHasWaiter(table: LockTable, key: string): Promise<void> {
   });
 }
 
-/** Waits for the key like core's acquire loop, then releases it immediately. */
+/** Waits for the key like core's acquire loop, then releases it immediately. `served` resolves with the token. */
 function waitFor(client: LockBackend, overrides: Partial<AcquireRequest>) {
   const controller = new AbortController();
   const since = performance.now();
-  const wait = async (): Promise<void> => {
+  const wait = async (): Promise<bigint | undefined> => {
     while (!controller.signal.aborted) {
-      const result = await client.acquire(createAcquireRequest({ ...overrides, since, mayWait: true }));
+      const result = await client.acquire(createAcquireRequest({ since, ...overrides, mayWait: true }));
       if (!isBusy(result)) {
         await result.release({ used: 1 });
-        return;
+        return result.first;
       }
       await client.freed?.(overrides.key ?? '', controller.signal, since, { mode: 'exclusive', ...overrides });
     }
+    return undefined;
   };
   const served = wait();
   const giveUp = async (): Promise<void> => {

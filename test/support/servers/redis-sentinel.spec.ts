@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { LOCKER, type RedisServer } from './redis-server.js';
 import { RedisSentinel } from './redis-sentinel.js';
@@ -39,6 +40,15 @@ describe('RedisSentinel', () => {
       expect(await withRedis(server.url, (redis) => redis.get('lock:replicated'))).toBe('owner');
       await expect(withRedis(server.url, (redis) => redis.get('order:1'))).rejects.toThrow('NOPERM');
     }
+  });
+
+  it('keeps a master that stalls, as on a busy machine', async () => {
+    const master = await sentinel.master();
+    master.signal('SIGSTOP');
+    await pause(2_500);
+    master.signal('SIGCONT');
+    await sentinel.untilReady();
+    expect((await sentinel.master()).port).toBe(master.port);
   });
 
   it('fails over to the replica, and back after the killed master has rejoined as a replica', async () => {

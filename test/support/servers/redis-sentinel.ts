@@ -4,11 +4,12 @@ import { SentinelServer } from './sentinel-server.js';
 import { stopOnFailure, startTogether, stopAll } from './start-together.js';
 
 /**
- * The time after which each Sentinel considers an unresponsive master down. It is short, but longer than the delays of
- * a busy machine. The third Sentinel waits longer, so that it votes for another one before it becomes a candidate. That
- * makes split votes rare.
+ * The time after which each Sentinel considers the master down during `failOver()`. The third Sentinel waits longer, so
+ * that it votes for another one before it becomes a candidate. That makes split votes rare.
  */
 const DOWN_AFTER_MS = [500, 500, 1_000];
+/** Redis's default. It applies at all other times, so that a busy machine causes no failover. */
+const DEFAULT_DOWN_AFTER_MS = 30_000;
 
 const MASTER_NAME = 'locks';
 
@@ -36,7 +37,7 @@ export class RedisSentinel {
     );
     return stopOnFailure([...sentinels, ...servers], async () => {
       await Promise.all(
-        sentinels.map((sentinel, index) => sentinel.watch(MASTER_NAME, master, DOWN_AFTER_MS[index] ?? 0)),
+        sentinels.map((sentinel) => sentinel.watch(MASTER_NAME, master, DEFAULT_DOWN_AFTER_MS)),
       );
       const deployment = new RedisSentinel(servers, sentinels);
       await deployment.untilReady();
@@ -65,7 +66,9 @@ export class RedisSentinel {
   async failOver(): Promise<{ killed: RedisServer; master: RedisServer }> {
     const killed = await this.master();
     await killed.kill();
+    await Promise.all(this.sentinels.map((sentinel, i) => sentinel.setDownAfter(MASTER_NAME, DOWN_AFTER_MS[i]!)));
     await pollUntil('the Sentinels report another master', async () => (await this.master()) !== killed);
+    await Promise.all(this.sentinels.map((sentinel) => sentinel.setDownAfter(MASTER_NAME, DEFAULT_DOWN_AFTER_MS)));
     return { killed, master: await this.master() };
   }
 

@@ -44,6 +44,10 @@ export class SentinelServer extends DedicatedServer {
     });
   }
 
+  async setDownAfter(name: string, ms: number): Promise<void> {
+    await this.#withClient((redis) => redis.call('SENTINEL', 'SET', name, 'down-after-milliseconds', ms));
+  }
+
   async masterPort(name: string): Promise<number> {
     const address = await this.#withClient((redis) => redis.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', name));
     return Number((address as string[])[1]);

@@ -2,8 +2,10 @@ import type { RowSnapshot } from '../../../../lib/backends/sql/table/lock-table.
 import {
   blockedForMs,
   encodeFirstHolder,
+  remainingYieldMs,
   SharedHolderList,
 } from '../../../../lib/backends/sql/shared-locks/shared-holder-list.js';
+import { systemClock } from '../../../../lib/core/util/clock.js';
 
 const NOW = 1_700_000_000_000;
 const LEASE_MS = 10_000;
@@ -73,5 +75,14 @@ describe('SharedHolderList', () => {
     expect(blockedMs(100)).toBe(1_000);
     // The clock was set back.
     expect(blockedMs(-5_000)).toBe(1_000);
+  });
+});
+
+describe('remainingYieldMs()', () => {
+  it('lets a reader yield to writers for the first 100 ms of its wait', () => {
+    const since = systemClock.mono() - 30;
+    const remainingMs = remainingYieldMs(since);
+    expect(Math.floor(remainingMs)).toBeLessThanOrEqual(70);
+    expect(remainingMs).toBeGreaterThanOrEqual(since + 100 - systemClock.mono());
   });
 });
