@@ -3,14 +3,15 @@ import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { until } from './support.js';
 
 /** The application runs in a child process, so that the test can check that the process exits by itself. */
 describe('shutdown of an application', () => {
   let folder: string;
   let child: ChildProcess;
   let events: string[];
-  const waitForEvent = (event: string) => until(() => events.includes(event));
+  const waitForEvent = async (event: string): Promise<void> => {
+    while (!events.includes(event)) await once(child, 'message');
+  };
 
   beforeEach(async () => {
     folder = await mkdtemp(join(tmpdir(), 'shutdown-'));

@@ -36,9 +36,7 @@ export class RedisSentinel {
       startTogether(DOWN_AFTER_MS.map(() => SentinelServer.start())),
     );
     return stopOnFailure([...sentinels, ...servers], async () => {
-      await Promise.all(
-        sentinels.map((sentinel) => sentinel.watch(MASTER_NAME, master, DEFAULT_DOWN_AFTER_MS)),
-      );
+      await Promise.all(sentinels.map((sentinel) => sentinel.watch(MASTER_NAME, master, DEFAULT_DOWN_AFTER_MS)));
       const deployment = new RedisSentinel(servers, sentinels);
       await deployment.untilReady();
       return deployment;
