@@ -125,7 +125,7 @@ it('says that an imitation of Prisma 8 is not supported', async () => {
 if (IS_FULL_RUN) {
   it('warns once about a version of Kysely that sends queries after its ROLLBACK', async () => {
     await installClient('clients');
-    const { Kysely, PostgresDialect } = (await importFrom('clients', 'kysely')) as typeof kysely;
+    const { Kysely, PostgresDialect } = (await importFrom('clients', 'kysely-unsafe')) as typeof kysely;
     const pool = new pg.Pool({ connectionString: bank.url });
     const db = new Kysely({ dialect: new PostgresDialect({ pool }) });
     await runTwice(fencing.kyselyTransactions(db, pool), () => pool.end());
