@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { jest } from '@jest/globals';
 import { type Admin, Kafka, logLevel, Partitioners, type Producer } from 'kafkajs';
+import { allowWarnings } from '../../support/allow-warnings.js';
 import type { Broker } from '../../support/brokers/broker.js';
 import { startKafka } from '../../support/brokers/kafka.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
@@ -10,6 +11,8 @@ import { allProcessed, type ConsumerConfig, type Order, orders, TEST_TIMEOUT_MS,
 const SESSION_MS = 6_000;
 const FROM_BEGINNING = { subscribe: { fromBeginning: true } };
 
+// KafkaJS 2.2 sets a timer to minus the current time, which newer versions of Node report.
+allowWarnings(/^TimeoutNegativeWarning -\d{13} /);
 jest.setTimeout(TEST_TIMEOUT_MS);
 const current = useFleet();
 let broker: Broker;

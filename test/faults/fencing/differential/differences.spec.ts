@@ -29,4 +29,20 @@ describe('the allowed differences', () => {
     const differences = findDifferences({ program: {}, own, fenced }, { client: 'Knex', url: 'postgres:' });
     expect(differences.map((text) => text.split(' ')[0])).toEqual(parts);
   });
+
+  const aborted = { caught: { error: 'QueryFailedError', code: '25P02' } };
+  const succeeded = {};
+
+  it.each([
+    ['cover a refusal that ends the call', { log: [aborted] }, []],
+    ['cover a refusal that is caught', { log: [aborted, aborted] }, []],
+    ['do not cover a later step that succeeds', { log: [aborted, aborted, succeeded] }, ['log']],
+    ['do not cover stored rows', { log: [aborted, aborted], ...stored }, ['rows']],
+  ])('after a nested transaction of TypeORM could not begin, %s', (_, changes, parts) => {
+    const rows = structuredClone({ entries: [], accounts: [{ id: 1, balance: 100 }], orders: [] });
+    const escaped = { ...own, outcome: { error: 'TransactionNotStartedError' }, log: [aborted, succeeded], rows };
+    const comparison = { program: {}, own: escaped, fenced: { ...escaped, ...changes } };
+    const differences = findDifferences(comparison, { client: 'TypeORM', url: 'postgres:' });
+    expect(differences.map((text) => text.split(' ')[0])).toEqual(parts);
+  });
 });

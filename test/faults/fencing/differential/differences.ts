@@ -128,10 +128,15 @@ export const ALLOWED_DIFFERENCES: readonly AllowedDifference[] = [
       own.log.some(({ caught }) => caught?.code === '25P02') &&
       !('returned' in own.outcome) &&
       fenced.outcome.error !== undefined &&
-      own.log.length > fenced.log.length &&
-      isDeepStrictEqual(own.log.slice(0, fenced.log.length), fenced.log),
+      refusesRemainingSteps(own, fenced),
   },
 ];
+
+/** Whether the logs differ, and no fenced step succeeds from the first difference on. */
+function refusesRemainingSteps(own: Observation, fenced: Observation): boolean {
+  const at = own.log.findIndex((entry, i) => !isDeepStrictEqual(entry, fenced.log[i]));
+  return at >= 0 && fenced.log.slice(at).every(({ caught }) => caught !== undefined);
+}
 
 /** The clone has the same prototypes as a child's message, which is created outside Jest's sandbox. */
 const UNCHANGED_ROWS = structuredClone({ entries: [], accounts: [{ id: 1, balance: 100 }], orders: [] });
