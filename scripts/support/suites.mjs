@@ -95,6 +95,7 @@ export const SUITES = {
         'test/faults/fleet/',
         'test/faults/refresh.spec.ts',
         'test/faults/mixed-versions/mixed-fleet.mongodb.spec.ts',
+        'test/integration/backends/cassandra/conformance.cassandra.spec.ts',
       ],
       isSerial: true,
     },
