@@ -7,6 +7,9 @@ import { createSeededRandom } from '../../../support/random.js';
 import { SEED } from '../../../support/rounds.js';
 import { advance, delay, expectGrant, LEASE_MS, settle, useVirtualTime } from './fixtures.js';
 
+/** A process can sleep through the pause that it has requested. It asks again after four back-offs of up to 64 ms. */
+const SECOND_REQUEST_MS = 4 * 64;
+
 useVirtualTime();
 
 let store: ImitationStore;
@@ -50,7 +53,9 @@ describe('while another process writes the record once per round trip', () => {
   it.each([2, 20, 300])('a process with a round trip of %i ms gets the key', async (roundTripMs) => {
     const takeTurn = async (): Promise<boolean> =>
       (await expectGrant(open(roundTripMs), { mayWait: true })).release({ used: 1 });
-    expect(await withBusyProcess({ mode: 'exclusive' }, takeTurn, 100 + 30 * roundTripMs)).toBe(true);
+    expect(await withBusyProcess({ mode: 'exclusive' }, takeTurn, 100 + SECOND_REQUEST_MS + 30 * roundTripMs)).toBe(
+      true,
+    );
   });
 
   it('a reader can renew its hold', async () => {
