@@ -37,6 +37,10 @@ async function runJest(args, env) {
   }
 }
 
+async function runMutants() {
+  if ((await run(process.execPath, ['scripts/mutants.mjs'])) !== 0) throw new ScriptError('The mutants failed.');
+}
+
 function printSlowest({ testResults }) {
   const files = testResults.map(({ name, startTime, endTime }) => ({ name, ms: endTime - startTime }));
   console.log('Slowest spec files:');
@@ -70,7 +74,7 @@ async function runStages(stages, { suite, jestArgs, filtersByName }) {
     const check = ([name, [command, ...args]]) => attempt(name, async () => void (await capture(command, args)));
     await pMap(Object.entries(CHECKS), check, { concurrency: 2 });
   }
-  if (has('mutants')) await attempt('mutants', async () => void (await capture('node', ['scripts/mutants.mjs'])));
+  if (has('mutants')) await attempt('mutants', runMutants);
   if (suite === 'all' && jestRuns.length > 0) {
     const install = async () => void Object.assign(env, await withInstallLock('better-sqlite3', installBetterSqlite3));
     if (!(await attempt('better-sqlite3', install))) return outcomes;

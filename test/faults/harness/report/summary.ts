@@ -18,13 +18,15 @@ export function renderSummary(cells: readonly Cell[]): string {
   const repeated = cells.filter(({ earlierFailures }) => earlierFailures > 0);
   const fencedLosses = cells.filter(({ fencedLost }) => fencedLost > 0).map(getCellId);
   const where = fencedLosses.length > 0 ? ` (${fencedLosses.join(', ')})` : '';
+  const hasStalls = cells.some(({ stallExcuses }) => stallExcuses > 0);
+  const stallNote = hasStalls ? ' Stalls also reduce the grants, and lengthen the recovery times.' : '';
   const facts = [
     ...failed.map((cell) => `**${getCellId(cell)} failed:** ${formatRuleCounts(cell.violations)}.`),
     ...(repeated.length > 0 ? [`Measured again after a failure: ${repeated.map(getCellId).join(', ')}.`] : []),
     `The runs had ${total(({ faults }) => faults)} injections, ${total(({ grants }) => grants)} grants and ${total(({ losses }) => losses)} lost leases.`,
     `**Fenced writes lost: ${total(({ fencedLost }) => fencedLost)}${where}.** The [fencing check](../guides/fencing.md) rejected ${total(({ staleRefused }) => staleRefused)} stale reads and writes.`,
     `Unfenced writes lost: ${total(({ plainLost }) => plainLost)}. The workload keeps writing after it has lost a lease, to show what fencing prevents.`,
-    `Timing checks excused by [machine stalls](#machine-stalls): ${total(({ stallExcuses }) => stallExcuses)}.`,
+    `Timing checks excused by [machine stalls](#machine-stalls): ${total(({ stallExcuses }) => stallExcuses)}.${stallNote}`,
   ];
   return [
     '## Summary',
