@@ -141,5 +141,12 @@ export class RealModel extends ModelRunner<RealClient, RealTrackedLease> {
 
 /** A server that has just started can take longer than a whole run, or a ZooKeeper session, to answer a request. */
 function warmUp(locker: Locker, key: string): Promise<void> {
-  return pollUntil('the server is ready for a run', () => locker.using(key, () => true));
+  return pollUntil('the server is ready for a run', async () => {
+    try {
+      return await locker.using(key, () => true);
+    } catch (error) {
+      expect(error).toMatchObject({ code: 'LOCK_LOST' });
+      return false;
+    }
+  });
 }
