@@ -22,6 +22,8 @@ import type { CpuWatchers } from './workload/cpu-watchers.js';
 import { watchClocks } from './workload/monitor-process.js';
 
 const CALLERS = 2;
+/** The longest life of a queue entry on a compare-and-swap backend, which does not depend on the lease. */
+const MAX_WAITER_TTL_MS = 10_000;
 const DEFAULT_SCENARIOS: readonly Scenario[] = [
   'plain',
   'plain',
@@ -139,6 +141,8 @@ export async function runFault(options: RunOptions): Promise<Run> {
     // End the faults that scenarios cause, and stop the long work: a long hold would legitimately delay the recovery.
     pool.setProfile({ scenarios: DEFAULT_SCENARIOS, longWorkRatio: 0 });
     found.push(...(await finalChecks.checkRecovery(pool, keys, usesQueue ? leaseMs : 0)));
+    // The residue check cannot tell the queue entry of a crashed worker from one that close() has left behind.
+    if (backend.kind.usesCompareAndSwap && pool.hadCrash) await sleep(MAX_WAITER_TTL_MS);
     found.push(...(await finalChecks.checkShutdown(pool)));
     found.push(...(await finalChecks.checkResidue(backend, leaseMs, fault.id)));
   } finally {

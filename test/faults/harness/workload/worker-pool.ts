@@ -26,6 +26,8 @@ export interface WorkerPoolOptions {
 export class WorkerPool {
   readonly registers = new RegisterServer();
   readonly recorder: Recorder;
+  /** Whether a worker has been replaced after a crash. */
+  hadCrash = false;
   readonly #workers: WorkerProcess[] = [];
   #profile: WorkloadProfile;
   #started = 0;
@@ -58,6 +60,7 @@ export class WorkerPool {
   /** Starts a worker in a slot that is empty or whose worker has ended. */
   async startWorker(slot: number): Promise<void> {
     const { config, folder, seed, getUrl, getEnvironment } = this.options;
+    if (this.#workers[slot]?.hasCrashed) this.hadCrash = true;
     const n = this.#started++;
     const process = `${slot}.${n}`;
     const workerConfig = {

@@ -60,6 +60,11 @@ export class WorkerProcess {
     return this.child.pid;
   }
 
+  /** Whether the worker was killed, or has exited without closing its locker. */
+  get hasCrashed(): boolean {
+    return this.child.signalCode !== null || Boolean(this.child.exitCode);
+  }
+
   send(command: WorkerCommand): void {
     this.#post(command);
   }
