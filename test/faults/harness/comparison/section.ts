@@ -22,8 +22,8 @@ const LIMIT = `No lock alone can stop a write that is already on its way (late-w
 admin-deletes). Only [fencing](../guides/fencing.md) protects the data then. An ordinary pause can also hit such a write
 by chance. After a lost key, a race between the next extension and the next waiter decides, so these counts vary.`;
 
-const LIVENESS = `**Injections in which the holder was told of a loss / the longest time in which nobody worked** (median, in ms). A holder
-should be told if it has lost its key and is still alive, and should otherwise be left to finish.`;
+const LIVENESS = `**Injections in which the holder was notified of a loss / the longest time in which nobody worked** (median, in ms). A holder
+should be notified if it has lost its key and is still alive, and should otherwise be left to finish.`;
 
 const CONDITIONS = `### Conditions
 

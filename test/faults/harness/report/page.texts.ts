@@ -64,7 +64,7 @@ export const RULES = `## Rules
 | blocking | The library does not block the event loop. |
 | unexpected | There are no unhandled rejections, uncaught exceptions or process warnings, and the workload's own checks pass. |
 | recovery | Every key is granted again after the last fault. |
-| residue | Processes exit after \`close()\`, and no lock remains in the backend two leases later. On MongoDB and Cassandra, the run first continues until the queue entries of crashed processes have expired. |
+| residue | Processes exit after \`close()\`, and no lock remains in the backend two leases later. On MongoDB and Cassandra, a run with a crash first continues for 10 s, so that the queue entries of crashed processes expire. Its grant count includes that time. |
 | coverage | The fault took effect, and a queue run used the queue. |
 
 ### Machine stalls
