@@ -5,15 +5,15 @@ import type { Lease } from '../core/lease/lease.js';
 import type { Claim } from '../core/recipes/claims/claim.js';
 import { adaptClient } from './clients/adapt-client.js';
 import { runOnMongoose } from './clients/mongodb/mongoose.client.js';
-import { clientScopes } from './transaction/current-transaction.js';
+import { clientScopes } from './transaction/scope/current-transaction.js';
 import { runFenced } from './transaction/retry-loop.js';
 import { toTransactionLease } from './transaction/to-transaction-lease.js';
 import {
   type AnyTransactionClient,
   type FencedTransactionOptions,
   isTransactionClient,
-} from './transaction/transaction-client.js';
-import { encloses } from './transaction/transaction-scopes.js';
+} from './transaction/client/transaction-client.js';
+import { encloses } from './transaction/scope/transaction-scopes.js';
 
 type Work<Tx, T> = (tx: Tx) => Promise<T>;
 

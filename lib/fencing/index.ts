@@ -7,7 +7,7 @@
 
 export type { SqlEngine, SqlEngineName } from '../sql-common/engine.js';
 export { clsTransactions } from './clients/nestjs-cls/cls.client.js';
-export { currentTransaction, insideTransaction } from './transaction/current-transaction.js';
+export { currentTransaction, insideTransaction } from './transaction/scope/current-transaction.js';
 export { fencedTransaction } from './fenced-transaction.js';
 export { mikroOrmTransactions } from './clients/mikro-orm/mikro-orm.client.js';
 export { mongooseTransactions } from './clients/mongodb/mongoose.client.js';
@@ -24,7 +24,7 @@ export type {
   MongooseTransactionClient,
   TransactionClient,
   TransactionOf,
-} from './transaction/transaction-client.js';
+} from './transaction/client/transaction-client.js';
 export type { FenceExecutor } from './check/executor.js';
 export { fenceTableDdl } from './check/fence.ddl.js';
 export type { FenceOptions } from './check/fence.options.js';

@@ -1,6 +1,6 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
 import { createMissingLeaseError } from '../contract/usage-errors.js';
 import type { ObservedCall } from '../diagnostics/observed-call.js';
+import { ContextSlot } from '../util/context-slot.js';
 import { getCaller, runWithoutCaller } from '../util/current-caller.js';
 import type { HeldScope } from './caller.js';
 import type { Lease } from './lease.js';
@@ -19,9 +19,9 @@ export interface LeaseScope extends HeldScope {
   outer: LeaseScope | undefined;
 }
 
-const scopes = new AsyncLocalStorage<LeaseScope | undefined>();
+const scopes = new ContextSlot<LeaseScope | undefined>();
 /** In a separate caller: the leases of the code that started it, innermost first. See {@link runAsSeparateCaller}. */
-const inheritedScopes = new AsyncLocalStorage<readonly LeaseScope[] | undefined>();
+const inheritedScopes = new ContextSlot<readonly LeaseScope[] | undefined>();
 
 /** Runs `work` in an async context that holds the leases of one call, in addition to those of the current context. */
 export function runWithLeases<T>(

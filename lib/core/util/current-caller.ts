@@ -1,7 +1,7 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
+import { ContextSlot } from './context-slot.js';
 
 /** Set only by {@link runAsCaller}, so that applications without transactions do not pay for it. */
-const callers = new AsyncLocalStorage<object | undefined>();
+const callers = new ContextSlot<object | undefined>();
 
 /** Gives `work` an identity, or keeps the current one. All work that it starts shares it, except in `detached()`. */
 export function runAsCaller<T>(work: (caller: object) => T): T {

@@ -2,8 +2,8 @@
 
 import type { ClientError } from '../check/fence.diagnosis.js';
 import { getFields } from '../check/result-rows.js';
-import { type AdaptedClient, type ClientAdapter, getHooks } from '../transaction/client-adapter.js';
-import type { TransactionClient } from '../transaction/transaction-client.js';
+import { type AdaptedClient, type ClientAdapter, getHooks } from '../transaction/client/client-adapter.js';
+import type { TransactionClient } from '../transaction/client/transaction-client.js';
 import { inspectMikroOrm } from './mikro-orm/mikro-orm.inspection.js';
 import { warnAboutPostgresJs3 } from './postgres-js.js';
 import { decodePrismaError } from './prisma/prisma.errors.js';

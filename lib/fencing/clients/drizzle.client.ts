@@ -1,7 +1,7 @@
 import { LockOptionsError } from '../../core/contract/errors.js';
-import { type WatchedTransaction, withHooks } from '../transaction/client-adapter.js';
-import { checkInternals, UNWATCHED } from '../transaction/internals.js';
-import type { StatementMonitor } from '../transaction/statement.monitor.js';
+import { type WatchedTransaction, withHooks } from '../transaction/client/client-adapter.js';
+import { checkInternals, UNWATCHED } from '../transaction/client/internals.js';
+import type { StatementMonitor } from '../transaction/statements/statement.monitor.js';
 import {
   asClient,
   hasMethods,
@@ -9,7 +9,7 @@ import {
   type TransactionClient,
   type TransactionOf,
   type WithMethods,
-} from '../transaction/transaction-client.js';
+} from '../transaction/client/transaction-client.js';
 import { createConnectionView } from './pools/connection.view.js';
 import { ignoreConnectionErrors } from './pools/pg.client.js';
 import { warnAboutQueryTimeout } from './pools/pg.query-timeout.js';

@@ -1,14 +1,14 @@
 import { markCallUntraceable } from '../../core/call/unawaited-join.js';
-import { type WatchedTransaction, withHooks } from '../transaction/client-adapter.js';
-import { checkInternals, UNWATCHED } from '../transaction/internals.js';
-import type { StatementMonitor } from '../transaction/statement.monitor.js';
+import { type WatchedTransaction, withHooks } from '../transaction/client/client-adapter.js';
+import { checkInternals, UNWATCHED } from '../transaction/client/internals.js';
+import type { StatementMonitor } from '../transaction/statements/statement.monitor.js';
 import {
   asClient,
   type Methods,
   type TransactionClient,
   type TransactionOf,
   type WithMethods,
-} from '../transaction/transaction-client.js';
+} from '../transaction/client/transaction-client.js';
 import { warnAboutQueryTimeout } from './pools/pg.query-timeout.js';
 
 /** Connects fenced transactions to Knex. */

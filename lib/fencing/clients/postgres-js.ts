@@ -1,9 +1,9 @@
 // The driver `postgres`, behind Drizzle, Kysely or a hand-written client.
 
 import { warn } from '../../core/util/warn.js';
-import type { Method } from '../transaction/intercept.js';
-import type { StatementMonitor } from '../transaction/statement.monitor.js';
-import { hasMethods } from '../transaction/transaction-client.js';
+import type { Method } from '../../core/util/intercept.js';
+import type { StatementMonitor } from '../transaction/statements/statement.monitor.js';
+import { hasMethods } from '../transaction/client/transaction-client.js';
 
 const warnedPools = new WeakSet<object>();
 

@@ -2,7 +2,7 @@
 
 import { isObject } from '../../core/util/is-object.js';
 import { getFields } from '../check/result-rows.js';
-import { hasMethods } from '../transaction/transaction-client.js';
+import { hasMethods } from '../transaction/client/transaction-client.js';
 import { isInMikroOrmTransaction } from './mikro-orm/mikro-orm.client.js';
 import { isInMongooseTransaction, isMongooseConnection, trackMongooseTransactions } from './mongodb/mongoose.client.js';
 import { isTransactionHost, separateTransactions } from './nestjs-cls/cls.host.js';

@@ -1,15 +1,15 @@
 import { LockUsageError } from '../../core/contract/errors.js';
-import { type WatchedTransaction, withHooks } from '../transaction/client-adapter.js';
-import { intercept } from '../transaction/intercept.js';
-import { checkInternals, UNWATCHED } from '../transaction/internals.js';
-import type { StatementMonitor } from '../transaction/statement.monitor.js';
+import { type WatchedTransaction, withHooks } from '../transaction/client/client-adapter.js';
+import { intercept } from '../../core/util/intercept.js';
+import { checkInternals, UNWATCHED } from '../transaction/client/internals.js';
+import type { StatementMonitor } from '../transaction/statements/statement.monitor.js';
 import {
   asClient,
   hasMethods,
   type TransactionClient,
   type TransactionOf,
   type WithMethods,
-} from '../transaction/transaction-client.js';
+} from '../transaction/client/transaction-client.js';
 import { warnAfterCommit } from '../transaction/transaction.errors.js';
 
 /** Connects fenced transactions to Sequelize. */

@@ -2,13 +2,13 @@ import type { LeaseSet } from '../../core/lease/lease-set.js';
 import type { Lease } from '../../core/lease/lease.js';
 import { buildCompound } from '../check/fence.upsert.js';
 import { CallbackRunner } from './callback.runner.js';
-import type { AdaptedClient } from './client-adapter.js';
-import { confirmCommit } from './commit-confirmation.js';
-import { decideCommit } from './commit-decision.js';
-import type { Dialect, Query, RaisedFences, Send, Statements } from './dialects.js';
-import { discardSession } from './discard-session.js';
-import { StatementMonitor } from './statement.monitor.js';
-import { runInTransaction, type TransactionClient } from './transaction-client.js';
+import type { AdaptedClient } from './client/client-adapter.js';
+import { confirmCommit } from './commit/commit-confirmation.js';
+import { decideCommit } from './commit/commit-decision.js';
+import type { Dialect, Query, RaisedFences, Send, Statements } from './dialect/dialects.js';
+import { discardSession } from './dialect/discard-session.js';
+import { StatementMonitor } from './statements/statement.monitor.js';
+import { runInTransaction, type TransactionClient } from './client/transaction-client.js';
 import { createEndedError, warnAfterCommit } from './transaction.errors.js';
 
 interface Outcome<T> {

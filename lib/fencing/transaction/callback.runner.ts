@@ -1,9 +1,9 @@
 import { LockBackendError, LockUsageError } from '../../core/contract/errors.js';
 import { LeaseSet } from '../../core/lease/lease-set.js';
 import type { Lease } from '../../core/lease/lease.js';
-import type { AdaptedClient, WatchedTransaction } from './client-adapter.js';
-import type { RaisedFences } from './dialects.js';
-import type { StatementMonitor } from './statement.monitor.js';
+import type { AdaptedClient, WatchedTransaction } from './client/client-adapter.js';
+import type { RaisedFences } from './dialect/dialects.js';
+import type { StatementMonitor } from './statements/statement.monitor.js';
 import { getErrorContext, getTimeoutMs } from './transaction-leases.js';
 import { createEndedError, isClosedConnection, toLostError } from './transaction.errors.js';
 

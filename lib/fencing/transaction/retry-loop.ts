@@ -4,10 +4,10 @@ import { backOff } from '../../sql-common/back-off.js';
 import { diagnoseFenceError, toFenceError } from '../check/fence.diagnosis.js';
 import { quoteFenceTable } from '../check/fence.options.js';
 import { TransactionAttempt } from './attempt.js';
-import type { AdaptedClient } from './client-adapter.js';
-import { detectDialect } from './dialect.detector.js';
-import type { Dialect } from './dialects.js';
-import type { FencedTransactionOptions } from './transaction-client.js';
+import type { AdaptedClient } from './client/client-adapter.js';
+import { detectDialect } from './dialect/dialect.detector.js';
+import type { Dialect } from './dialect/dialects.js';
+import type { FencedTransactionOptions } from './client/transaction-client.js';
 import { getErrorContext, getTimeoutMs, hasTimeLeft, listFences } from './transaction-leases.js';
 import { isClosedConnection, toLostError } from './transaction.errors.js';
 

@@ -1,6 +1,6 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
 import type { CallHandler, ExecutionContext, NestInterceptor } from '@nestjs/common';
 import type { Observable } from 'rxjs';
+import { ContextSlot } from '../../core/util/context-slot.js';
 import { type Delivery, getDelivery } from '../messages/delivery.js';
 import { createDisconnectSignal } from './disconnect-signal.js';
 
@@ -13,7 +13,7 @@ export interface HandlerContext {
   readonly delivery: Delivery | undefined;
 }
 
-const current = new AsyncLocalStorage<HandlerContext | undefined>();
+const current = new ContextSlot<HandlerContext | undefined>();
 
 /** Passes a HandlerContext to one `@Locked` handler. */
 export class HandlerContextInterceptor implements NestInterceptor {

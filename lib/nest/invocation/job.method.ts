@@ -1,5 +1,5 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
 import { LockUsageError } from '../../core/contract/errors.js';
+import { ContextSlot } from '../../core/util/context-slot.js';
 import type { Locker } from '../../core/locker.js';
 import type { Job } from '../../core/recipes/once/job.js';
 import { ignoreCommittedTick } from '../../core/recipes/once/tick-fence.js';
@@ -20,7 +20,7 @@ const ring: JobAction = (job, body) => job.ring(ignoreCommittedTick(body));
  * This context distinguishes those calls. Its action is used only once, because a timer that the method starts inherits
  * the context.
  */
-const actionContext = new AsyncLocalStorage<{ readonly rule: JobRule; action: JobAction | undefined }>();
+const actionContext = new ContextSlot<{ readonly rule: JobRule; action: JobAction | undefined }>();
 
 /** Runs a callback that calls the `once: 'tick'` method of `rule`. That call performs `action` instead of a tick. */
 export async function callWithAction(rule: JobRule, action: JobAction, callback: () => unknown): Promise<void> {

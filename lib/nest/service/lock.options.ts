@@ -3,7 +3,7 @@ import type { Quota } from '../../core/lease/context.js';
 import type { ConfiguredDuration } from '../../core/contract/duration.js';
 import type { ConfiguredLockOptions } from '../../core/contract/options.js';
 import type { ReportingOptions } from '../../core/locker-options.js';
-import type { AnyTransactionClient } from '../../fencing/transaction/transaction-client.js';
+import type { AnyTransactionClient } from '../../fencing/transaction/client/transaction-client.js';
 
 /**
  * A backend URL such as `memory:` or `sqlite:./locks.db`, or the result of a backend factory such as `memory()` or

@@ -14,11 +14,11 @@ import {
 } from '../../fencing/clients/mikro-orm/mikro-orm.request.js';
 import { trackTransactions } from '../../fencing/clients/providers.js';
 import { fencedTransaction } from '../../fencing/fenced-transaction.js';
-import { getHooks } from '../../fencing/transaction/client-adapter.js';
-import { clientScopes } from '../../fencing/transaction/current-transaction.js';
-import { findFenceTableProblem } from '../../fencing/transaction/startup-check.js';
-import { type AnyTransactionClient, isTransactionClient } from '../../fencing/transaction/transaction-client.js';
-import { UsageCheck } from '../../fencing/transaction/usage.check.js';
+import { getHooks } from '../../fencing/transaction/client/client-adapter.js';
+import { clientScopes } from '../../fencing/transaction/scope/current-transaction.js';
+import { findFenceTableProblem } from '../../fencing/transaction/dialect/startup-check.js';
+import { type AnyTransactionClient, isTransactionClient } from '../../fencing/transaction/client/transaction-client.js';
+import { UsageCheck } from '../../fencing/transaction/scope/usage.check.js';
 import type { LeaseOrSet } from '../metadata/lock.rule.js';
 import type { LockModuleOptions } from './lock.options.js';
 import { OpenTransactionDetector } from './open-transaction.detector.js';

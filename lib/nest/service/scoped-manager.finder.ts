@@ -3,7 +3,7 @@ import { ignoreErrors } from '../../core/util/ignore-errors.js';
 import { isObject } from '../../core/util/is-object.js';
 import { warnOnce } from '../../core/util/warn.js';
 import { isMikroOrmManager, type RequestManager } from '../../fencing/clients/mikro-orm/mikro-orm.request.js';
-import { hasMethods, type Methods } from '../../fencing/transaction/transaction-client.js';
+import { hasMethods, type Methods } from '../../fencing/transaction/client/transaction-client.js';
 
 /**
  * Finds the EntityManager that NestJS has created for a request, if MikroORM is registered with `Scope.REQUEST`. Every

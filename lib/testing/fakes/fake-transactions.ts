@@ -1,5 +1,5 @@
 import { LockUsageError } from '../../core/contract/errors.js';
-import { encloses, fakeScopes } from '../../fencing/transaction/transaction-scopes.js';
+import { encloses, fakeScopes } from '../../fencing/transaction/scope/transaction-scopes.js';
 import type { LeaseOrSet } from '../../nest/metadata/lock.rule.js';
 import type { TransactionRunner } from '../../nest/service/lock.transactions.js';
 

@@ -1,4 +1,4 @@
-import { decideCommit, replacesOpenCheck } from '../../../lib/fencing/transaction/commit-decision.js';
+import { decideCommit, replacesOpenCheck } from '../../../lib/fencing/transaction/commit/commit-decision.js';
 
 describe('the commit decision', () => {
   it.each([

@@ -5,7 +5,7 @@ import {
   commitsImplicitly,
   controlsTransaction,
   needsSession,
-} from '../../../lib/fencing/transaction/transaction-control.js';
+} from '../../../lib/fencing/transaction/statements/transaction-control.js';
 import { propertyRuns } from '../../support/rounds.js';
 
 describe('controlsTransaction()', () => {

@@ -4,7 +4,7 @@
  * so they are recognised by their public properties.
  */
 
-import { AsyncLocalStorage } from 'node:async_hooks';
+import { ContextSlot } from '../../util/context-slot.js';
 import type { RefreshCache } from './refresh.cache.js';
 
 /** A Keyv instance. Its `get` returns `undefined` for a miss. */
@@ -27,7 +27,7 @@ interface WriteErrors {
 }
 
 /** The errors of the write that is running in the current asynchronous context. */
-const writeErrors = new AsyncLocalStorage<WriteErrors>();
+const writeErrors = new ContextSlot<WriteErrors>();
 const watchedStores = new WeakSet<KeyvStore>();
 
 /**

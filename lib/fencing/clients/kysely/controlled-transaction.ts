@@ -1,8 +1,8 @@
 // Repairs the transactions of Kysely 0.29.6, which MikroORM 7.2 pins. Later versions of Kysely behave like this themselves.
 
-import { intercept, type Method } from '../../transaction/intercept.js';
+import { intercept, type Method } from '../../../core/util/intercept.js';
 import { createLateQueryError } from '../../transaction/transaction.errors.js';
-import { hasMethods, type Methods } from '../../transaction/transaction-client.js';
+import { hasMethods, type Methods } from '../../transaction/client/transaction-client.js';
 
 type ControlledTransaction = Methods<'rollback', Methods<'execute'>> &
   Methods<'getExecutor', Methods<'provideConnection'>> & {

@@ -1,14 +1,14 @@
 import { LockOptionsError } from '../../../core/contract/errors.js';
-import { type WatchedTransaction, withHooks } from '../../transaction/client-adapter.js';
-import { checkInternals, UNWATCHED } from '../../transaction/internals.js';
-import type { StatementMonitor } from '../../transaction/statement.monitor.js';
+import { type WatchedTransaction, withHooks } from '../../transaction/client/client-adapter.js';
+import { checkInternals, UNWATCHED } from '../../transaction/client/internals.js';
+import type { StatementMonitor } from '../../transaction/statements/statement.monitor.js';
 import {
   asClient,
   type Methods,
   type TransactionClient,
   type TransactionOf,
   type WithMethods,
-} from '../../transaction/transaction-client.js';
+} from '../../transaction/client/transaction-client.js';
 import { ignoreConnectionErrors } from '../pools/pg.client.js';
 import { isPostgresJs, warnAboutPostgresJs3 } from '../postgres-js.js';
 import { inspectKysely } from './kysely.inspection.js';

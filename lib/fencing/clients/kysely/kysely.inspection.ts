@@ -1,7 +1,7 @@
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { warnOnce } from '../../../core/util/warn.js';
 import { withTimeout } from '../../../core/util/watchdog.js';
-import type { Methods } from '../../transaction/transaction-client.js';
+import type { Methods } from '../../transaction/client/transaction-client.js';
 import { compileRawQuery } from './raw-query.js';
 
 type KyselyClass = new (config: object) => Methods<'transaction', Methods<'execute'>>;

@@ -1,7 +1,8 @@
 // An alias is a transaction's object for a row of which the request has its own, the original. The method may have
 // returned the alias, so it forwards to the original, and a change to either one is flushed once.
 
-import { createView, type Method } from '../../transaction/intercept.js';
+import type { Method } from '../../../core/util/intercept.js';
+import { createView } from '../../transaction/client/create-view.js';
 import type { Collection, Entity, EntityOwner, Values } from './mikro-orm.entity.js';
 import { findManaged, getState, getTarget, isCollection, listProperties, setRelation } from './mikro-orm.entity.js';
 

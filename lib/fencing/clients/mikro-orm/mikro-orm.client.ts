@@ -1,7 +1,8 @@
-import { type WatchedTransaction, withHooks } from '../../transaction/client-adapter.js';
-import { createView, intercept } from '../../transaction/intercept.js';
-import { checkInternals } from '../../transaction/internals.js';
-import type { StatementMonitor } from '../../transaction/statement.monitor.js';
+import { type WatchedTransaction, withHooks } from '../../transaction/client/client-adapter.js';
+import { intercept } from '../../../core/util/intercept.js';
+import { createView } from '../../transaction/client/create-view.js';
+import { checkInternals } from '../../transaction/client/internals.js';
+import type { StatementMonitor } from '../../transaction/statements/statement.monitor.js';
 import {
   asClient,
   hasMethods,
@@ -9,7 +10,7 @@ import {
   type TransactionClient,
   type TransactionOf,
   type WithMethods,
-} from '../../transaction/transaction-client.js';
+} from '../../transaction/client/transaction-client.js';
 import { warnAfterCommit } from '../../transaction/transaction.errors.js';
 import { findKnexConnection, watchKnex } from '../knex.client.js';
 import { refuseLateQueries, releaseAfterFailedRollback } from '../kysely/controlled-transaction.js';

@@ -1,7 +1,7 @@
 // The internals of MikroORM that the merge after COMMIT uses.
 
-import { checkInternals } from '../../transaction/internals.js';
-import { hasMethods, type Methods } from '../../transaction/transaction-client.js';
+import { checkInternals } from '../../transaction/client/internals.js';
+import { hasMethods, type Methods } from '../../transaction/client/transaction-client.js';
 
 export type Values = Record<string, unknown>;
 

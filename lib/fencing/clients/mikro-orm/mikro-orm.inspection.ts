@@ -1,6 +1,6 @@
 import { warn } from '../../../core/util/warn.js';
 import { getFields } from '../../check/result-rows.js';
-import { hasMethods, type Methods } from '../../transaction/transaction-client.js';
+import { hasMethods, type Methods } from '../../transaction/client/transaction-client.js';
 import { warnAboutQueryTimeout } from '../pools/pg.query-timeout.js';
 
 const inspected = new WeakSet<object>();

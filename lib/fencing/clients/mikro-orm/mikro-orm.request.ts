@@ -1,14 +1,14 @@
 // Connects a fenced transaction to the EntityManager of its request, which has the filters and the request's entities.
 
-import { AsyncLocalStorage } from 'node:async_hooks';
+import { ContextSlot } from '../../../core/util/context-slot.js';
 import { warnOnce } from '../../../core/util/warn.js';
-import { intercept } from '../../transaction/intercept.js';
-import { isInherited } from '../../transaction/transaction-scopes.js';
+import { intercept } from '../../../core/util/intercept.js';
+import { isInherited } from '../../transaction/scope/transaction-scopes.js';
 import { warnAfterCommit } from '../../transaction/transaction.errors.js';
-import { clientAliases, clientScopes } from '../../transaction/current-transaction.js';
+import { clientAliases, clientScopes } from '../../transaction/scope/current-transaction.js';
 import { type Entity, type EntityOwner, getIdentity, type Identity } from './mikro-orm.entity.js';
 import { mergeEntities } from './mikro-orm.merge.js';
-import { hasMethods, type Methods } from '../../transaction/transaction-client.js';
+import { hasMethods, type Methods } from '../../transaction/client/transaction-client.js';
 
 export interface RequestManager extends EntityOwner {
   /** Shared by all managers of one ORM. */
@@ -25,7 +25,7 @@ interface FlushEvent {
 }
 
 /** Unlike the manager of a `RequestContext`, one with `Scope.REQUEST` cannot be found through the global manager. */
-const injectedManager = new AsyncLocalStorage<RequestManager>();
+const injectedManager = new ContextSlot<RequestManager>();
 
 export function isMikroOrmManager(value: unknown): value is RequestManager {
   return hasMethods(value, 'transactional', 'getContext', 'getUnitOfWork');

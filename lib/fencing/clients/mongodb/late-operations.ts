@@ -1,11 +1,11 @@
 // The driver accepts a session's operations until the session ends. One that the callback did not await could therefore
 // run after an abort, outside any transaction, or in the transaction of the callback's next run.
 
-import { AsyncLocalStorage } from 'node:async_hooks';
 import type { ClientSession } from 'mongodb';
+import { ContextSlot } from '../../../core/util/context-slot.js';
 import { warnAtCallSite } from '../../check/warn-at-call-site.js';
-import { intercept } from '../../transaction/intercept.js';
-import { checkInternals } from '../../transaction/internals.js';
+import { intercept } from '../../../core/util/intercept.js';
+import { checkInternals } from '../../transaction/client/internals.js';
 import { createLateQueryError } from '../../transaction/transaction.errors.js';
 
 /** One run of a transaction's callback. */
@@ -15,7 +15,7 @@ interface Run {
   hasCommitted: boolean;
 }
 
-const runs = new AsyncLocalStorage<readonly Run[]>();
+const runs = new ContextSlot<readonly Run[]>();
 const latestRuns = new WeakMap<ClientSession, Run>();
 
 /**

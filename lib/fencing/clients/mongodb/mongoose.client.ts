@@ -1,7 +1,7 @@
 import type { LeaseSet } from '../../../core/lease/lease-set.js';
 import type { Lease } from '../../../core/lease/lease.js';
 import { getFields } from '../../check/result-rows.js';
-import { withHooks } from '../../transaction/client-adapter.js';
+import { withHooks } from '../../transaction/client/client-adapter.js';
 import {
   asClient,
   type FencedTransactionOptions,
@@ -10,8 +10,8 @@ import {
   type MongooseTransactionClient,
   type TransactionOf,
   type WithMethods,
-} from '../../transaction/transaction-client.js';
-import { isInherited, TransactionScopes } from '../../transaction/transaction-scopes.js';
+} from '../../transaction/client/transaction-client.js';
+import { isInherited, TransactionScopes } from '../../transaction/scope/transaction-scopes.js';
 import { assertNotAborted } from './aborted-transaction.js';
 import type { MongooseConnection } from './database.js';
 import { fencedTransaction } from './fenced.transaction.js';

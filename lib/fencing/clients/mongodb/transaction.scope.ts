@@ -1,12 +1,12 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Db } from 'mongodb';
 import { toRolledBackError } from '../../../core/call/call-outcome.js';
 import { LockUsageError } from '../../../core/contract/errors.js';
+import { ContextSlot } from '../../../core/util/context-slot.js';
 import type { FencingToken } from '../../check/fencing-token.js';
 import { warnAtCallSite } from '../../check/warn-at-call-site.js';
 
 /** The fences of each transaction that encloses the current async context. A set is emptied when its callback ends. */
-const scopes = new AsyncLocalStorage<readonly Set<string>[]>();
+const scopes = new ContextSlot<readonly Set<string>[]>();
 
 /**
  * Warns if a fenced transaction encloses the caller. Returns a function that runs the new transaction's callback.

@@ -1,11 +1,11 @@
 import { LockOptionsError } from '../../../core/contract/errors.js';
-import { type ClientAdapter, getHooks, withHooks } from '../../transaction/client-adapter.js';
+import { type ClientAdapter, getHooks, withHooks } from '../../transaction/client/client-adapter.js';
 import {
   type AnyTransactionClient,
   asClient,
   hasMethods,
   type WithMethods,
-} from '../../transaction/transaction-client.js';
+} from '../../transaction/client/transaction-client.js';
 import { drizzleTransactions } from '../drizzle.client.js';
 import { knexTransactions } from '../knex.client.js';
 import { PRISMA_OPTIONS, prismaTransactions } from '../prisma/prisma.client.js';

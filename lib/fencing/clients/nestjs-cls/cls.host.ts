@@ -11,10 +11,10 @@
 import { getLeaseScope, type LeaseScope } from '../../../core/lease/current-lease.js';
 import { getCaller, runAsCaller } from '../../../core/util/current-caller.js';
 import { warnAtCallSite } from '../../check/warn-at-call-site.js';
-import { clientScopes } from '../../transaction/current-transaction.js';
-import { checkInternals } from '../../transaction/internals.js';
-import { hasMethods, type Methods } from '../../transaction/transaction-client.js';
-import { isInherited, type TransactionOrigin } from '../../transaction/transaction-scopes.js';
+import { clientScopes } from '../../transaction/scope/current-transaction.js';
+import { checkInternals } from '../../transaction/client/internals.js';
+import { hasMethods, type Methods } from '../../transaction/client/transaction-client.js';
+import { isInherited, type TransactionOrigin } from '../../transaction/scope/transaction-scopes.js';
 
 type Host = Methods<'withTransaction' | 'withoutTransaction' | 'isTransactionActive', unknown>;
 type Work = () => unknown;

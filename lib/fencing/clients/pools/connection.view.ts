@@ -5,12 +5,13 @@
  */
 
 import { CallSite } from '../../../core/diagnostics/call-site.js';
-import { createView, type Method } from '../../transaction/intercept.js';
-import { controlsTransaction, getSql, needsSession } from '../../transaction/transaction-control.js';
+import type { Method } from '../../../core/util/intercept.js';
+import { createView } from '../../transaction/client/create-view.js';
+import { controlsTransaction, getSql, needsSession } from '../../transaction/statements/transaction-control.js';
 import { createLateQueryError } from '../../transaction/transaction.errors.js';
 import { warnAtCallSite } from '../../check/warn-at-call-site.js';
-import type { StatementMonitor } from '../../transaction/statement.monitor.js';
-import { hasMethods, type Methods, runInTransaction } from '../../transaction/transaction-client.js';
+import type { StatementMonitor } from '../../transaction/statements/statement.monitor.js';
+import { hasMethods, type Methods, runInTransaction } from '../../transaction/client/transaction-client.js';
 
 type Name = string | symbol;
 type Run = (args: unknown[]) => Promise<unknown>;

@@ -4,7 +4,7 @@ import {
   hasMethods,
   type TransactionClient,
   type TransactionOf,
-} from '../../transaction/transaction-client.js';
+} from '../../transaction/client/transaction-client.js';
 import { createPoolClient, type PooledConnection } from './pool.client.js';
 
 /** With `sql_mode=ORACLE`, and inside a compound statement, the word BEGIN starts a block. */

@@ -1,13 +1,13 @@
 import type { EventEmitter } from 'node:events';
-import type { Send } from '../../transaction/dialects.js';
-import { isBehindPgpool } from '../../transaction/proxy.detector.js';
+import type { Send } from '../../transaction/dialect/dialects.js';
+import { isBehindPgpool } from '../../transaction/dialect/proxy.detector.js';
 import {
   asClient,
   hasMethods,
   type TransactionClient,
   type TransactionOf,
   type WithMethods,
-} from '../../transaction/transaction-client.js';
+} from '../../transaction/client/transaction-client.js';
 import { createPoolClient, type PooledConnection } from './pool.client.js';
 
 const poolsWithoutPgpool = new WeakSet<object>();

@@ -3,9 +3,9 @@ import {
   type PoolControl,
   type WatchedTransaction,
   withHooks,
-} from '../../transaction/client-adapter.js';
-import type { StatementMonitor } from '../../transaction/statement.monitor.js';
-import type { Methods, TransactionClient } from '../../transaction/transaction-client.js';
+} from '../../transaction/client/client-adapter.js';
+import type { StatementMonitor } from '../../transaction/statements/statement.monitor.js';
+import type { Methods, TransactionClient } from '../../transaction/client/transaction-client.js';
 import { createConnectionView } from './connection.view.js';
 
 export type PooledConnection = Methods<'query'> & Methods<'release' | 'destroy', void>;

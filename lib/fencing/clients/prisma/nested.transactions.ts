@@ -1,4 +1,4 @@
-import type { Method } from '../../transaction/intercept.js';
+import type { Method } from '../../../core/util/intercept.js';
 import { createLateQueryError } from '../../transaction/transaction.errors.js';
 
 /**

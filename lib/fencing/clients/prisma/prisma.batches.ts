@@ -2,8 +2,8 @@
 // `undefined`. A query that was not awaited could so suppress a write of the callback, a COMMIT or a ROLLBACK.
 
 import { LockUsageError } from '../../../core/contract/errors.js';
-import { intercept } from '../../transaction/intercept.js';
-import { clientScopes } from '../../transaction/current-transaction.js';
+import { intercept } from '../../../core/util/intercept.js';
+import { clientScopes } from '../../transaction/scope/current-transaction.js';
 
 const MAX_ATTEMPTS = 1_000;
 

@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { LockUsageError } from '../../../core/contract/errors.js';
-import { withHooks } from '../../transaction/client-adapter.js';
+import { withHooks } from '../../transaction/client/client-adapter.js';
 import {
   asClient,
   hasMethods,
@@ -8,7 +8,7 @@ import {
   type TransactionClient,
   type TransactionOf,
   type WithMethods,
-} from '../../transaction/transaction-client.js';
+} from '../../transaction/client/transaction-client.js';
 import { sendUntilRun } from './prisma.batches.js';
 import { watchPrisma } from './prisma.view.js';
 

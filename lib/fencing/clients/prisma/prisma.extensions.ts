@@ -4,9 +4,9 @@
  * that starts while it handles a query of an interactive transaction.
  */
 
-import { AsyncLocalStorage } from 'node:async_hooks';
+import { ContextSlot } from '../../../core/util/context-slot.js';
 import { warn } from '../../../core/util/warn.js';
-import { intercept } from '../../transaction/intercept.js';
+import { intercept } from '../../../core/util/intercept.js';
 
 interface PrismaInternals {
   /** The object from which all extended clients and their transactions inherit. */
@@ -14,7 +14,7 @@ interface PrismaInternals {
   readonly _extensions?: { isEmpty?(): boolean };
 }
 
-const isHandlingQuery = new AsyncLocalStorage<true>();
+const isHandlingQuery = new ContextSlot<true>();
 const watchedClients = new WeakSet<object>();
 
 export function watchExtensions({ _originalClient: root, _extensions: extensions }: PrismaInternals): void {

@@ -1,8 +1,8 @@
-import type { WatchedTransaction } from '../../transaction/client-adapter.js';
-import type { Method } from '../../transaction/intercept.js';
-import { checkInternals } from '../../transaction/internals.js';
-import type { StatementMonitor } from '../../transaction/statement.monitor.js';
-import { getSql } from '../../transaction/transaction-control.js';
+import type { WatchedTransaction } from '../../transaction/client/client-adapter.js';
+import type { Method } from '../../../core/util/intercept.js';
+import { checkInternals } from '../../transaction/client/internals.js';
+import type { StatementMonitor } from '../../transaction/statements/statement.monitor.js';
+import { getSql } from '../../transaction/statements/transaction-control.js';
 import { NestedTransactions } from './nested.transactions.js';
 import { resendSkippedQueries } from './prisma.batches.js';
 import { watchExtensions } from './prisma.extensions.js';

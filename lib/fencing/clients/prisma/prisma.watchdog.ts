@@ -5,7 +5,7 @@
  */
 
 import { startWatchdog } from '../../../core/util/watchdog.js';
-import { hasMethods, type Methods } from '../../transaction/transaction-client.js';
+import { hasMethods, type Methods } from '../../transaction/client/transaction-client.js';
 
 /** Covers the server's delay in closing an idle connection. */
 const MARGIN_MS = 500;

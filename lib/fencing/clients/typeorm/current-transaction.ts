@@ -8,7 +8,7 @@ import {
   isInherited,
   type TransactionOrigin,
   TransactionScopes,
-} from '../../transaction/transaction-scopes.js';
+} from '../../transaction/scope/transaction-scopes.js';
 import { getDataSource, unwrapDataSource } from './data-source.js';
 
 /** A scope has the application's DataSource, even if the transaction runs on the dedicated SQLite connection. */

@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
-import { intercept, type Method } from '../../transaction/intercept.js';
-import { getSql } from '../../transaction/transaction-control.js';
+import { intercept, type Method } from '../../../core/util/intercept.js';
+import { getSql } from '../../transaction/statements/transaction-control.js';
 
 /**
  * MySQL and MariaDB error numbers after which the server has rolled back the whole transaction and runs further

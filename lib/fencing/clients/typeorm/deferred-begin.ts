@@ -1,7 +1,7 @@
 // Saves a round trip by sending BEGIN in one message with the fencing check.
 
 import type { DataSource, QueryRunner } from 'typeorm';
-import { intercept } from '../../transaction/intercept.js';
+import { intercept } from '../../../core/util/intercept.js';
 
 const OPENING = /^(?:START TRANSACTION|SET TRANSACTION ISOLATION LEVEL [A-Z ]+)$/;
 const HOOKS = ['beforeTransactionStart', 'afterTransactionStart', 'beforeQuery', 'afterQuery'];

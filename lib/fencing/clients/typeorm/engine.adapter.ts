@@ -1,7 +1,7 @@
 import type { DataSource, QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../../core/contract/errors.js';
 import type { SqlEngine } from '../../../sql-common/engine.js';
-import { isBehindMysqlProxy, isBehindPgpool } from '../../transaction/proxy.detector.js';
+import { isBehindMysqlProxy, isBehindPgpool } from '../../transaction/dialect/proxy.detector.js';
 import { getSqliteTransactionQueue } from './sqlite.transaction-queue.js';
 
 type Send = (sql: string) => Promise<unknown>;

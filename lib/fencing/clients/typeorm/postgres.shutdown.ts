@@ -2,7 +2,7 @@
 // is waiting for a connection would continue that transaction, and commit half of it.
 
 import type { Driver, QueryRunner } from 'typeorm';
-import { intercept } from '../../transaction/intercept.js';
+import { intercept } from '../../../core/util/intercept.js';
 
 interface Shutdown {
   isRunning: boolean;

@@ -1,8 +1,8 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
 import type { QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../../core/contract/errors.js';
+import { ContextSlot } from '../../../core/util/context-slot.js';
 import type { SqlEngine } from '../../../sql-common/engine.js';
-import { commitsImplicitly, controlsTransaction } from '../../transaction/transaction-control.js';
+import { commitsImplicitly, controlsTransaction } from '../../transaction/statements/transaction-control.js';
 import { createEndedError, createLateQueryError } from '../../transaction/transaction.errors.js';
 import { warnAtCallSite } from '../../check/warn-at-call-site.js';
 import { isInCallback } from './current-transaction.js';
@@ -14,7 +14,7 @@ type Query = (...args: unknown[]) => Promise<unknown>;
 export type SendCommit = (send: (sql: string) => Promise<unknown>) => Promise<unknown>;
 
 /** The runner whose transaction the current async context is ending. This includes TypeORM's subscribers. */
-const ending = new AsyncLocalStorage<{ runner: QueryRunner | undefined }>();
+const ending = new ContextSlot<{ runner: QueryRunner | undefined }>();
 
 /**
  * Intercepts the queries of a transaction callback so that none runs outside the transaction. That could happen if the

@@ -3,7 +3,7 @@ import { Locker } from 'nestjs-locked/core';
 import { fencedTransaction } from 'nestjs-locked/fencing';
 import { lockTableDdl, markTableDdl, postgres } from 'nestjs-locked/postgres';
 import * as typeorm from 'nestjs-locked/typeorm';
-import { findFenceTableProblem } from '../../../../lib/fencing/transaction/startup-check.js';
+import { findFenceTableProblem } from '../../../../lib/fencing/transaction/dialect/startup-check.js';
 import { adaptClient } from '../../../../lib/fencing/clients/adapt-client.js';
 import { findFenceTableProblem as findTypeOrmProblem } from '../../../../lib/fencing/clients/typeorm/fence-table.check.js';
 import { captureWarnings } from '../../../support/capture-warnings.js';

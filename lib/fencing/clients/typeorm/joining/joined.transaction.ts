@@ -1,9 +1,9 @@
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import type { SqlEngine } from '../../../../sql-common/engine.js';
-import { intercept } from '../../../transaction/intercept.js';
-import { commitsImplicitly } from '../../../transaction/transaction-control.js';
+import { intercept } from '../../../../core/util/intercept.js';
+import { commitsImplicitly } from '../../../transaction/statements/transaction-control.js';
 import { createLateQueryError } from '../../../transaction/transaction.errors.js';
-import { isWrite } from './is-write.js';
+import { isWrite } from '../../../transaction/statements/is-write.js';
 import { isAtLeast, readIsolation } from './isolation-level.js';
 import { SavepointStack } from './savepoint.stack.js';
 

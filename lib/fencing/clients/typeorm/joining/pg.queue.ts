@@ -1,4 +1,4 @@
-import { intercept } from '../../../transaction/intercept.js';
+import { intercept } from '../../../../core/util/intercept.js';
 
 /**
  * Hands TypeORM's queries to a client of pg one at a time. Concurrent queries are normal for repositories, but pg has

@@ -7,9 +7,10 @@ import { getInheritedScopes, isInsideReentrantCall, listLeases } from '../../../
 import { getCaller } from '../../../../core/util/current-caller.js';
 import { warnOnce } from '../../../../core/util/warn.js';
 import { warnAtCallSite } from '../../../check/warn-at-call-site.js';
-import type { Method } from '../../../transaction/intercept.js';
+import type { Method } from '../../../../core/util/intercept.js';
 import { findTransactionScope } from '../current-transaction.js';
-import { isWrite, writesQueryCache } from './is-write.js';
+import { writesQueryCache } from '../query-cache.js';
+import { isWrite } from '../../../transaction/statements/is-write.js';
 import type { JoinedTransaction } from './joined.transaction.js';
 
 const BYPASS =

@@ -2,10 +2,11 @@
 // savepoint undoes everything since, whoever sent it. While one is open, only the code inside it may therefore query:
 // the runner that began it, and the callback of `transaction()`. Any other query fails the whole transaction.
 
-import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
+import { AsyncResource } from 'node:async_hooks';
 import type { Readable } from 'node:stream';
 import type { QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../../../core/contract/errors.js';
+import { ContextSlot } from '../../../../core/util/context-slot.js';
 import { createLateQueryError } from '../../../transaction/transaction.errors.js';
 import { endsMysqlTransaction } from '../deadlock.guard.js';
 
@@ -16,7 +17,7 @@ interface Savepoint {
 }
 
 /** The savepoints whose callbacks enclose the current async context. */
-const entered = new AsyncLocalStorage<readonly Savepoint[]>();
+const entered = new ContextSlot<readonly Savepoint[]>();
 
 const OVERLAP =
   'A nested transaction overlapped with another one, or with a query from outside it. With `joinRepositories`, they share ' +

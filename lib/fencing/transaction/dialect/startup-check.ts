@@ -1,6 +1,6 @@
-import { LockUsageError } from '../../core/contract/errors.js';
-import { findTableProblem } from '../check/fence.diagnosis.js';
-import { type AdaptedClient, queryOutside } from './client-adapter.js';
+import { LockUsageError } from '../../../core/contract/errors.js';
+import { findTableProblem } from '../../check/fence.diagnosis.js';
+import { type AdaptedClient, queryOutside } from '../client/client-adapter.js';
 import { detectDialect } from './dialect.detector.js';
 
 /** Returns why fenced transactions will fail, or `undefined` if they will not, or if the database is unreachable. */

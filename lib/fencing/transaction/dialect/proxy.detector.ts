@@ -1,7 +1,7 @@
 // Recognises the proxies that must see BEGIN in a message of its own.
 
-import { getFields, getFirstRow } from '../check/result-rows.js';
-import type { Methods } from './transaction-client.js';
+import { getFields, getFirstRow } from '../../check/result-rows.js';
+import type { Methods } from '../client/transaction-client.js';
 
 const UNKNOWN_SETTING = '42704';
 

@@ -1,7 +1,7 @@
-import { warn } from '../../core/util/warn.js';
-import type { ClientError } from '../check/fence.diagnosis.js';
-import { hasMethods, type Methods } from './transaction-client.js';
-import { isClosedConnection } from './transaction.errors.js';
+import { warn } from '../../../core/util/warn.js';
+import type { ClientError } from '../../check/fence.diagnosis.js';
+import { hasMethods, type Methods } from '../client/transaction-client.js';
+import { isClosedConnection } from '../transaction.errors.js';
 
 /**
  * Keeps a read-only session of MySQL or MariaDB out of the pool, or warns if that is not possible.

@@ -1,5 +1,5 @@
-import { LockUsageError } from '../../core/contract/errors.js';
-import { isTransactionClient, type TransactionOf } from './transaction-client.js';
+import { LockUsageError } from '../../../core/contract/errors.js';
+import { isTransactionClient, type TransactionOf } from '../client/transaction-client.js';
 import { adviseOnMissingTransaction, TransactionScopes } from './transaction-scopes.js';
 import { markUsed } from './usage.check.js';
 

@@ -1,8 +1,14 @@
-import { LockUsageError } from '../../core/contract/errors.js';
-import type { SqlEngine } from '../../sql-common/engine.js';
-import { buildMysqlRead, buildMysqlUpsert, buildPostgresUpsert, checkFences, type Row } from '../check/fence.upsert.js';
-import type { FencingToken } from '../check/fencing-token.js';
-import { getFirstRow, getRows } from '../check/result-rows.js';
+import { LockUsageError } from '../../../core/contract/errors.js';
+import type { SqlEngine } from '../../../sql-common/engine.js';
+import {
+  buildMysqlRead,
+  buildMysqlUpsert,
+  buildPostgresUpsert,
+  checkFences,
+  type Row,
+} from '../../check/fence.upsert.js';
+import type { FencingToken } from '../../check/fencing-token.js';
+import { getFirstRow, getRows } from '../../check/result-rows.js';
 
 export type Query = (sql: string) => PromiseLike<unknown>;
 

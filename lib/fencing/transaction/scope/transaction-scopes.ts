@@ -1,17 +1,17 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
-import { toRolledBackError } from '../../core/call/call-outcome.js';
+import { toRolledBackError } from '../../../core/call/call-outcome.js';
 import {
   getLeaseScope,
   isInsideReentrantCall,
   type LeaseScope,
   listLeases,
   listScopes,
-} from '../../core/lease/current-lease.js';
-import { getCaller, runAsCaller } from '../../core/util/current-caller.js';
-import type { Lease } from '../../core/lease/lease.js';
-import type { LeaseSet } from '../../core/lease/lease-set.js';
-import { isObject } from '../../core/util/is-object.js';
-import { toLeaseArray } from './transaction-leases.js';
+} from '../../../core/lease/current-lease.js';
+import { ContextSlot } from '../../../core/util/context-slot.js';
+import { getCaller, runAsCaller } from '../../../core/util/current-caller.js';
+import type { Lease } from '../../../core/lease/lease.js';
+import type { LeaseSet } from '../../../core/lease/lease-set.js';
+import { isObject } from '../../../core/util/is-object.js';
+import { toLeaseArray } from '../transaction-leases.js';
 
 /** The code that started a transaction. */
 export interface TransactionOrigin {
@@ -92,7 +92,7 @@ type Predicate<Client, Tx> = (scope: TransactionScope<Client, Tx>) => boolean;
 
 /** Tracks the transactions of each async context. */
 export class TransactionScopes<Client, Tx> {
-  readonly #storage = new AsyncLocalStorage<TransactionScope<Client, Tx>>();
+  readonly #storage = new ContextSlot<TransactionScope<Client, Tx>>();
 
   /** Runs `work` with `tx` as the current transaction of its async context. */
   run<T>(client: Client, tx: Tx, work: () => Promise<T>, lease?: Lease | LeaseSet): Promise<T> {

@@ -1,10 +1,10 @@
-import { warn } from '../../core/util/warn.js';
-import { buildCompound } from '../check/fence.upsert.js';
-import { getFirstRow } from '../check/result-rows.js';
-import type { AdaptedClient } from './client-adapter.js';
+import { warn } from '../../../core/util/warn.js';
+import { buildCompound } from '../../check/fence.upsert.js';
+import { getFirstRow } from '../../check/result-rows.js';
+import type { AdaptedClient } from '../client/client-adapter.js';
 import { createMysqlDialect, createPostgresDialect, createUnsupportedError, type Dialect } from './dialects.js';
 import { isBehindMysqlProxy } from './proxy.detector.js';
-import { runInTransaction } from './transaction-client.js';
+import { runInTransaction } from '../client/transaction-client.js';
 
 /** The function does not exist, is not supported, or the role may not call it. */
 const UNAVAILABLE_CODES = new Set<unknown>(['42883', '0A000', '42501']);

@@ -1,19 +1,10 @@
-import type { DataSource } from 'typeorm';
-
 const LEADING_COMMENTS = /^(?:\s+|\/\*.*?\*\/|(?:--|#)[^\n]*)*/s;
 const WRITE = /^(?:INSERT|UPDATE|DELETE|REPLACE|MERGE|TRUNCATE)\b/i;
 /** A part of a WITH query starts after a parenthesis, unlike FOR UPDATE. */
 const WRITING_PART = /[()]\s*(?:INSERT|UPDATE|DELETE|MERGE)\s/i;
-const TARGET = /^(?:INSERT INTO|UPDATE|DELETE FROM) ([^ (]+)/;
 
 /** Whether the SQL visibly changes rows. It does not look into functions or procedures. */
 export function isWrite(sql: string): boolean {
   const code = sql.replace(LEADING_COMMENTS, '');
   return WRITE.test(code) || (/^WITH\b/i.test(code) && WRITING_PART.test(code));
-}
-
-/** Whether the SQL changes the table in which TypeORM stores the results of cached reads. */
-export function writesQueryCache(sql: string, { options: { cache }, driver }: DataSource): boolean {
-  const { tableName = 'query-result-cache' } = Object(cache) as { tableName?: string };
-  return TARGET.exec(sql)?.[1]?.endsWith(driver.escape(tableName)) === true;
 }

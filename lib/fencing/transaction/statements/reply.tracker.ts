@@ -1,7 +1,7 @@
 import timers from 'node:timers';
 import { isPromise } from 'node:util/types';
-import type { StatementEvidence } from './commit-decision.js';
-import type { Method } from './intercept.js';
+import type { StatementEvidence } from '../commit/commit-decision.js';
+import type { Method } from '../../../core/util/intercept.js';
 import { isLoneQuery } from './transaction-control.js';
 
 /** Read once, because a commit must not wait for the fake timers of an application's test. */

@@ -1,9 +1,9 @@
 // Everything that the engine knows about a database client, beyond the public `TransactionClient`.
 
-import type { SqlEngine } from '../../sql-common/engine.js';
-import type { ClientError } from '../check/fence.diagnosis.js';
-import type { Send } from './dialects.js';
-import type { StatementMonitor } from './statement.monitor.js';
+import type { SqlEngine } from '../../../sql-common/engine.js';
+import type { ClientError } from '../../check/fence.diagnosis.js';
+import type { Send } from '../dialect/dialects.js';
+import type { StatementMonitor } from '../statements/statement.monitor.js';
 import { runInTransaction, type TransactionClient } from './transaction-client.js';
 
 /** A transaction whose statements an adapter has connected to the monitor. */

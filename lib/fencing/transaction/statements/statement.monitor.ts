@@ -1,14 +1,14 @@
 import { isPromise } from 'node:util/types';
-import type { LockUsageError } from '../../core/contract/errors.js';
-import type { SqlEngine } from '../../sql-common/engine.js';
-import { replacesOpenCheck } from './commit-decision.js';
-import { clientScopes } from './current-transaction.js';
-import { intercept, type Method } from './intercept.js';
+import type { LockUsageError } from '../../../core/contract/errors.js';
+import type { SqlEngine } from '../../../sql-common/engine.js';
+import { replacesOpenCheck } from '../commit/commit-decision.js';
+import { clientScopes } from '../scope/current-transaction.js';
+import { intercept, type Method } from '../../../core/util/intercept.js';
 import { ReplyTracker } from './reply.tracker.js';
-import { hasMethods, type TransactionClient } from './transaction-client.js';
+import { hasMethods, type TransactionClient } from '../client/transaction-client.js';
 import { commitsImplicitly, controlsTransaction, getSql } from './transaction-control.js';
-import { createEndedError, createLateQueryError } from './transaction.errors.js';
-import { markUsed } from './usage.check.js';
+import { createEndedError, createLateQueryError } from '../transaction.errors.js';
+import { markUsed } from '../scope/usage.check.js';
 
 /**
  * - `open`: the callback and the open checks run. Nobody may end the transaction.

@@ -1,10 +1,10 @@
-import { LockBackendError } from '../../core/contract/errors.js';
-import { LeaseSet } from '../../core/lease/lease-set.js';
-import type { Lease } from '../../core/lease/lease.js';
-import { backOff } from '../../sql-common/back-off.js';
-import { type AdaptedClient, queryOutside } from './client-adapter.js';
-import type { RaisedFences } from './dialects.js';
-import { getErrorContext, getTimeoutMs } from './transaction-leases.js';
+import { LockBackendError } from '../../../core/contract/errors.js';
+import { LeaseSet } from '../../../core/lease/lease-set.js';
+import type { Lease } from '../../../core/lease/lease.js';
+import { backOff } from '../../../sql-common/back-off.js';
+import { type AdaptedClient, queryOutside } from '../client/client-adapter.js';
+import type { RaisedFences } from '../dialect/dialects.js';
+import { getErrorContext, getTimeoutMs } from '../transaction-leases.js';
 
 /**
  * Asks the server whether a transaction has committed. After a failure, it keeps asking for one lease length.

@@ -1,4 +1,4 @@
-import { warn } from '../../core/util/warn.js';
+import { warn } from '../../../core/util/warn.js';
 
 const CALLS_BEFORE_WARNING = 10;
 

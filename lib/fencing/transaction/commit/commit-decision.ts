@@ -5,7 +5,7 @@
  * open check runs before it, but a query that the callback did not await can still fail between the two.
  */
 
-import type { SqlEngine } from '../../sql-common/engine.js';
+import type { SqlEngine } from '../../../sql-common/engine.js';
 
 /** What is known once COMMIT has returned without an error. */
 export interface CommitEvidence {

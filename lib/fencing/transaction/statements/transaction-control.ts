@@ -1,7 +1,7 @@
 // Recognises the statements that a transaction's callback must not send. This guards against mistakes, and is not a
 // parser: it reads only the first words of each statement, and does not look into stored procedures.
 
-import type { SqlEngine } from '../../sql-common/engine.js';
+import type { SqlEngine } from '../../../sql-common/engine.js';
 
 const CONTROL =
   /^(?:COMMIT|ABORT|XA|START TRANSACTION|PREPARE TRANSACTION|ROLLBACK\b(?!(?: WORK| TRANSACTION)? TO\b))\b/i;

@@ -1,4 +1,4 @@
-import { LockOptionsError, LockUsageError } from '../../core/contract/errors.js';
+import { LockOptionsError, LockUsageError } from '../../../core/contract/errors.js';
 
 /**
  * Connects fenced transactions to a client for PostgreSQL, MySQL or MariaDB. Functions such as `prismaTransactions()`

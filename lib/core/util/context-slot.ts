@@ -1,0 +1,25 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+
+const storage = new AsyncLocalStorage<readonly unknown[]>();
+let slotCount = 0;
+
+/**
+ * A value of the async context. All slots share one AsyncLocalStorage, because before Node 24 each one slows down every
+ * promise of the process. A slot is never freed, so create it only when a module loads.
+ */
+export class ContextSlot<T> {
+  readonly #index = slotCount++;
+
+  getStore(): T | undefined {
+    return storage.getStore()?.[this.#index] as T | undefined;
+  }
+
+  run<R, Args extends unknown[]>(value: T, work: (...args: Args) => R, ...args: Args): R {
+    const current = storage.getStore();
+    if (current?.[this.#index] === value) return work(...args);
+    // A link to the outer values, instead of a copy, would keep the replaced value alive.
+    const values = current?.slice() ?? [];
+    values[this.#index] = value;
+    return storage.run(values, work, ...args);
+  }
+}

@@ -1,0 +1,49 @@
+// The one way in which this package changes a method of another library.
+
+export type Method = (...args: unknown[]) => unknown;
+
+/** Handles a call of an intercepted method. `proceed` calls the original on `self`, the receiver of the call. */
+export type Interceptor = (args: unknown[], proceed: Method, self: unknown) => unknown;
+
+interface Patch {
+  readonly target: object;
+  readonly wrapper: Method;
+  interceptor: Interceptor | undefined;
+}
+
+const PATCH = Symbol('patch');
+
+/**
+ * Intercepts a method of one object, if it has that method. This replaces an earlier interception, because a pooled
+ * connection can reach its next transaction before the previous one has cleaned up.
+ *
+ * @returns a function that ends the interception. The wrapper stays, and passes calls on until the next interception:
+ * other code may have wrapped it since, and deleting a property slows down every later use of the object.
+ */
+export function intercept(target: object, name: string, interceptor: Interceptor): () => void {
+  const method = (target as Record<string, unknown>)[name];
+  if (typeof method !== 'function') return () => undefined;
+  const known = (method as { [PATCH]?: Patch })[PATCH];
+  const patch = known?.target === target && known.wrapper === method ? known : install(target, name, method as Method);
+  patch.interceptor = interceptor;
+  return () => {
+    if (patch.interceptor === interceptor) patch.interceptor = undefined;
+  };
+}
+
+function install(target: object, name: string, method: Method): Patch {
+  const prototype = Object.getPrototypeOf(target) as Record<string, Method | undefined> | null;
+  // A tracer or a test may change the prototype later.
+  const source = !Object.hasOwn(target, name) && prototype?.[name] === method ? prototype : undefined;
+  function wrapper(this: unknown, ...args: unknown[]): unknown {
+    const original = source?.[name] ?? method;
+    if (!patch.interceptor) return Reflect.apply(original, this, args);
+    return patch.interceptor(args, (...values) => Reflect.apply(original, this, values), this);
+  }
+  const patch: Patch = { target, wrapper, interceptor: undefined };
+  wrapper[PATCH] = patch;
+  // Keeps the members of a test's spy visible.
+  if (Object.keys(method).length > 0) Object.setPrototypeOf(wrapper, method);
+  Reflect.set(target, name, wrapper);
+  return patch;
+}
