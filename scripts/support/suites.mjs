@@ -57,6 +57,10 @@ const DRIVERS = [
   'test/integration/backends/zookeeper/',
 ];
 
+/** Specs with an upper bound on real time, in any folder: `*.timing.spec.ts`, `*.timing.mongodb.spec.ts` and so on. */
+const TIMING = '[^/]+[.]timing[.]';
+const TIMING_STAGE = ['--testMatch=**/*.timing.*spec.ts', '--maxWorkers=1'];
+
 const IN_NPM_TEST = `(?!${TOO_SLOW.join('|')})(${QUICK.join('|')})`;
 
 const except = (...paths) => `--testPathIgnorePatterns=/(${paths.join('|')})`;
@@ -76,34 +80,39 @@ function divide(stages, excluded = []) {
   return runs;
 }
 
+/** The stages of `test:all`. With all rounds, each spec of a serial stage keeps every core busy. */
+const FULL_STAGES = {
+  'fault-matrix': { paths: ['test/faults/harness/harness.spec.ts'], isSerial: true },
+  harness: { paths: ['test/faults/harness/'], isSerial: true },
+  samples: {
+    paths: [
+      'test/e2e/',
+      'test/faults/samples/',
+      'test/faults/fleet/',
+      'test/faults/refresh.spec.ts',
+      'test/faults/mixed-versions/mixed-fleet.mongodb.spec.ts',
+      'test/integration/backends/cassandra/conformance.cassandra.spec.ts',
+    ],
+    isSerial: true,
+  },
+  transactions: { paths: ['test/faults/fencing/', 'test/integration/fencing/'] },
+  compatibility: { paths: ['test/package/', 'test/faults/mixed-versions/', 'test/faults/messages/'] },
+  faults: { paths: [FAULTS] },
+  specs: { paths: ['test/'] },
+};
+
 /** The Jest runs of each command: stage name and arguments. */
 export const SUITES = {
-  default: divide({ specs: { paths: QUICK } }, [...TOO_SLOW, ...ONLY_IN_ALL]),
+  default: divide({ specs: { paths: QUICK } }, [TIMING, ...TOO_SLOW, ...ONLY_IN_ALL]),
   slow: {
-    specs: [except(FAULTS, ...PACKAGE, IN_NPM_TEST, ...ONLY_IN_ALL)],
-    package: [...PACKAGE.map(within), except(...ONLY_IN_ALL)],
+    specs: [except(FAULTS, TIMING, ...PACKAGE, IN_NPM_TEST, ...ONLY_IN_ALL)],
+    package: [...PACKAGE.map(within), except(TIMING, ...ONLY_IN_ALL)],
   },
-  faults: divide({ faults: { paths: [FAULTS] } }, ONLY_IN_ALL),
-  // With all rounds, each spec of a serial stage keeps every core busy.
-  all: divide({
-    'fault-matrix': { paths: ['test/faults/harness/harness.spec.ts'], isSerial: true },
-    harness: { paths: ['test/faults/harness/'], isSerial: true },
-    samples: {
-      paths: [
-        'test/e2e/',
-        'test/faults/samples/',
-        'test/faults/fleet/',
-        'test/faults/refresh.spec.ts',
-        'test/faults/mixed-versions/mixed-fleet.mongodb.spec.ts',
-        'test/integration/backends/cassandra/conformance.cassandra.spec.ts',
-      ],
-      isSerial: true,
-    },
-    transactions: { paths: ['test/faults/fencing/', 'test/integration/fencing/'] },
-    compatibility: { paths: ['test/package/', 'test/faults/mixed-versions/', 'test/faults/messages/'] },
-    faults: { paths: [FAULTS] },
-    specs: { paths: ['test/'] },
-  }),
+  faults: {
+    ...divide({ faults: { paths: [FAULTS] } }, [TIMING, ...ONLY_IN_ALL]),
+    timing: [...TIMING_STAGE, except(...ONLY_IN_ALL)],
+  },
+  all: { ...divide(FULL_STAGES, [TIMING]), timing: TIMING_STAGE },
   newest: divide(
     {
       nest: { paths: ['test/integration/nest/', 'test/unit/nest/'] },

@@ -4,6 +4,7 @@ import { listStages, SCOPES, SUITES } from './suites.mjs';
 const USAGE = 'npm test [-- [--node <major version>] [--stage <name>] [<spec file or folder> …] [<Jest option> …]]';
 const SUITE_FLAGS = ['--slow', '--faults', '--all', '--newest'];
 
+const setsWorkers = (arg) => /^(-w|-i|--maxWorkers|--runInBand)\b/.test(arg);
 const usageError = (message) => new ScriptError(`${message}\n${USAGE}`, 2);
 
 /** Returns the value of an option, and the other arguments. */
@@ -25,10 +26,15 @@ export function readTestOptions(args) {
   return { node, rest, suite, stage, filtersByName, jestArgs };
 }
 
+/** Removes the options that set the number of workers, and their values. */
+function withoutWorkers(args) {
+  const isValue = (index) => ['-w', '--maxWorkers'].includes(args[index - 1]);
+  return args.filter((arg, index) => !setsWorkers(arg) && !isValue(index));
+}
+
 /** Jest does not accept two numbers of workers, so the user's replaces that of the stage. */
 function addArguments(own, added) {
-  const setsWorkers = (arg) => /^(-w|-i|--maxWorkers|--runInBand)\b/.test(arg);
-  return [...added, ...(added.some(setsWorkers) ? own.filter((arg) => !setsWorkers(arg)) : own)];
+  return [...added, ...(added.some(setsWorkers) ? withoutWorkers(own) : own)];
 }
 
 /** Returns the stages that the options select. A stage that runs specs has `args` for Jest. */
@@ -41,6 +47,8 @@ export function selectStages({ suite, stage, jestArgs }) {
   return names.map((name) => {
     const own = SUITES[suite][name];
     if (!own && isFiltered) throw usageError(`The stage ${name} takes no arguments for Jest.`);
-    return { name, args: own && addArguments(own, jestArgs) };
+    // Other specs would delay the timed ones, so their stage is always serial.
+    const added = name === 'timing' ? withoutWorkers(jestArgs) : jestArgs;
+    return { name, args: own && addArguments(own, added) };
   });
 }

@@ -42,14 +42,25 @@ describe('the selection of stages', () => {
     ]);
   });
 
-  const MATRIX = '--testMatch=**/test/faults/harness/harness.spec.ts';
+  it.each(['--faults --maxWorkers=3', '--all --maxWorkers=3', '--faults --stage timing -w 3'])(
+    'keeps the timing stage serial for %s',
+    (line) => {
+      const args: string[] = select(line).find(({ name }) => name === 'timing')?.args;
+      expect(args.filter((arg) => !arg.startsWith('--test'))).toEqual(['--maxWorkers=1']);
+    },
+  );
+
+  const MATRIX = [
+    '--testMatch=**/test/faults/harness/harness.spec.ts',
+    expect.stringContaining('--testPathIgnorePatterns'),
+  ];
 
   it.each([
     ['--all --stage mutants', 'mutants', undefined],
     ['--stage=checks --node=24', 'checks', undefined],
-    ['--all --stage fault-matrix', 'fault-matrix', [MATRIX, '--maxWorkers=1']],
-    ['--all --stage fault-matrix -t redis', 'fault-matrix', ['-t', 'redis', MATRIX, '--maxWorkers=1']],
-    ['--all --stage fault-matrix --maxWorkers=2', 'fault-matrix', ['--maxWorkers=2', MATRIX]],
+    ['--all --stage fault-matrix', 'fault-matrix', [...MATRIX, '--maxWorkers=1']],
+    ['--all --stage fault-matrix -t redis', 'fault-matrix', ['-t', 'redis', ...MATRIX, '--maxWorkers=1']],
+    ['--all --stage fault-matrix --maxWorkers=2', 'fault-matrix', ['--maxWorkers=2', ...MATRIX]],
     ['--all sqlite', 'specs', ['sqlite']],
   ])('takes one stage for %s', (line, name, args) => {
     expect(select(line)).toEqual([{ name, args }]);
