@@ -1,5 +1,7 @@
 // Recognises database clients among the providers of an application, whether or not they are registered.
 
+import type { Lease } from '../../core/lease/lease.js';
+import type { LeaseSet } from '../../core/lease/lease-set.js';
 import { isObject } from '../../core/util/is-object.js';
 import { getFields } from '../check/result-rows.js';
 import { hasMethods } from '../transaction/client/transaction-client.js';
@@ -13,6 +15,21 @@ interface Manager {
 
 /** Returns whether the current async context is inside a transaction. */
 export type TransactionProbe = () => boolean;
+
+/** A database that the `transaction` option can name. */
+export interface TransactionSource {
+  run(
+    held: Lease | LeaseSet,
+    tick: Date | undefined,
+    callback: () => Promise<unknown>,
+    usedBy?: string,
+  ): Promise<unknown>;
+  readonly isInTransaction: TransactionProbe;
+  /** Whether the queries of this client join its transactions by themselves. */
+  joins?(client: unknown): boolean;
+  /** Returns why its transactions will fail, if that can be known in advance. */
+  findProblem(): Promise<string | undefined>;
+}
 
 /** Changes the providers that cannot tell by themselves which caller a transaction belongs to. */
 export function trackTransactions(provider: unknown): void {

@@ -7,12 +7,14 @@ import { getTick } from '../../core/recipes/once/current-tick.js';
 import { ignoreErrors } from '../../core/util/ignore-errors.js';
 import { withTimeout } from '../../core/util/watchdog.js';
 import { adaptClient } from '../../fencing/clients/adapt-client.js';
+import { findInjectedManager } from '../../fencing/clients/mikro-orm/mikro-orm.injected.js';
 import {
   isMikroOrmManager,
   type RequestManager,
   runWithManager,
 } from '../../fencing/clients/mikro-orm/mikro-orm.request.js';
-import { trackTransactions } from '../../fencing/clients/providers.js';
+import { findHostProblem } from '../../fencing/clients/nestjs-cls/cls.host.js';
+import { trackTransactions, type TransactionSource } from '../../fencing/clients/providers.js';
 import { fencedTransaction } from '../../fencing/fenced-transaction.js';
 import { getHooks } from '../../fencing/transaction/client/client-adapter.js';
 import { clientScopes } from '../../fencing/transaction/scope/current-transaction.js';
@@ -22,8 +24,7 @@ import { UsageCheck } from '../../fencing/transaction/scope/usage.check.js';
 import type { LeaseOrSet } from '../metadata/lock.rule.js';
 import type { LockModuleOptions } from './lock.options.js';
 import { OpenTransactionDetector } from './open-transaction.detector.js';
-import { ScopedManagerFinder } from './scoped-manager.finder.js';
-import { findTypeOrmDataSource, type TransactionSource } from './typeorm.transactions.js';
+import { ScopedProviders } from './scoped-providers.js';
 
 /** Provides the transactions for `@Locked` methods that use the `transaction` option. */
 export interface TransactionRunner {
@@ -54,7 +55,7 @@ export class ApplicationTransactionRunner implements TransactionRunner, OnApplic
   readonly detector = new OpenTransactionDetector();
   readonly #sources = new Map<string, TransactionSource>();
   readonly #mikroOrmManagers = new Map<string, RequestManager>();
-  readonly #managerFinder: ScopedManagerFinder;
+  readonly #scopedProviders: ScopedProviders;
   /** The names of the methods that use each data source. */
   readonly #methods = new Map<string, Set<string>>();
 
@@ -65,16 +66,16 @@ export class ApplicationTransactionRunner implements TransactionRunner, OnApplic
   ) {
     parseBoolean('mysqlIdleTimeout', options.mysqlIdleTimeout ?? false);
     parseBoolean('joinRepositories', options.joinRepositories ?? false);
-    this.#managerFinder = new ScopedManagerFinder(moduleRef);
+    this.#scopedProviders = new ScopedProviders(moduleRef);
     this.detector.addProbe(() => clientScopes.findOpen() !== undefined);
     for (const [name, client] of parseClients(options.transactions)) {
-      this.detector.addProbe(() => client.isInTransaction?.() === true);
       // Some clients, such as the proxies of nestjs-cls, throw when they are probed outside a request.
       const em = ignoreErrors(() => isMikroOrmManager(client.client) && client.client);
       if (em) this.#mikroOrmManagers.set(name, em);
       const usage = new UsageCheck();
       const { canBypass } = getHooks(client);
-      this.#sources.set(name, {
+      this.#addSource(name, {
+        isInTransaction: () => client.isInTransaction?.() === true,
         run: (held, tick, callback, usedBy) =>
           fencedTransaction(client, held, { tick }, (tx) =>
             usedBy !== undefined && canBypass?.() ? usage.run(usedBy, tx, callback) : callback(),
@@ -103,7 +104,7 @@ export class ApplicationTransactionRunner implements TransactionRunner, OnApplic
     const run = () =>
       source.run(held, tick === undefined ? undefined : new Date(tick), async () => await callback(), usedBy);
     const em = this.#mikroOrmManagers.get(dataSource);
-    const injected = em && this.#managerFinder.find(instance, em);
+    const injected = em && findInjectedManager(instance, em, (value) => this.#scopedProviders.has(value));
     return await (injected ? runWithManager(em, injected, run) : run());
   }
 
@@ -129,13 +130,10 @@ export class ApplicationTransactionRunner implements TransactionRunner, OnApplic
   #checkTransactionHost(): void {
     const usedBy = [...this.#methods.values()].flatMap((methods) => [...methods]).join(', ');
     const isRegistered = parseClients(this.options.transactions).some(([, client]) => getHooks(client).usesHost);
-    const isJoined = (host: object): boolean =>
-      [...this.#sources.values()].some((source) => ignoreErrors(() => source.joins?.(Reflect.get(host, 'tx'))));
-    if (usedBy === '' || isRegistered || this.detector.transactionHosts.every(isJoined)) return;
-    new Logger('nestjs-locked').warn(
-      `In ${usedBy}, queries on \`txHost.tx\` and in @Transactional() methods are neither fenced nor rolled back. Set the ` +
-        '`transactions` option of LockModule to clsTransactions(txHost). With TypeORM, set `joinRepositories: true` instead.',
-    );
+    if (usedBy === '' || isRegistered) return;
+    const isJoined = (client: unknown): boolean => [...this.#sources.values()].some((source) => source.joins?.(client));
+    const problem = findHostProblem(this.detector.transactionHosts, isJoined);
+    if (problem) new Logger('nestjs-locked').warn(`In ${usedBy}, ${problem}`);
   }
 
   async #checkFenceTable(dataSource: string, usedBy: string): Promise<void> {
@@ -147,16 +145,27 @@ export class ApplicationTransactionRunner implements TransactionRunner, OnApplic
   async #getSource(name: string, usedBy: string): Promise<TransactionSource> {
     const known = this.#sources.get(name);
     if (known) return known;
-    const source = await findTypeOrmDataSource(this.moduleRef, name, this.options, this.detector).catch(
-      (cause: unknown) => {
-        const message =
-          `of ${usedBy} refers to the data source '${name}', which the application does not provide. Register your database ` +
-          'client in the `transactions` option of LockModule, import TypeOrmModule.forRoot({ name }), or correct the name.';
-        throw new LockOptionsError('transaction', message, { cause });
-      },
-    );
+    const source = await this.#findTypeOrmSource(name).catch((cause: unknown) => {
+      const message =
+        `of ${usedBy} refers to the data source '${name}', which the application does not provide. Register your database ` +
+        'client in the `transactions` option of LockModule, import TypeOrmModule.forRoot({ name }), or correct the name.';
+      throw new LockOptionsError('transaction', message, { cause });
+    });
+    return this.#addSource(name, source);
+  }
+
+  #addSource(name: string, source: TransactionSource): TransactionSource {
+    this.detector.addProbe(source.isInTransaction);
     this.#sources.set(name, source);
     return source;
+  }
+
+  /** TypeORM is loaded only now, because most applications do not have it installed. */
+  async #findTypeOrmSource(name: string): Promise<TransactionSource> {
+    const { loadTypeOrm, getDataSourceToken } = await import('../../backends/typeorm/load-typeorm.js');
+    const token = getDataSourceToken((await loadTypeOrm('transaction', 'typeorm')).DataSource, name);
+    const { createTransactionSource } = await import('../../fencing/clients/typeorm/transaction.source.js');
+    return createTransactionSource(this.moduleRef.get(token, { strict: false }), this.options);
   }
 }
 

@@ -10,6 +10,7 @@
 
 import { getLeaseScope, type LeaseScope } from '../../../core/lease/current-lease.js';
 import { getCaller, runAsCaller } from '../../../core/util/current-caller.js';
+import { ignoreErrors } from '../../../core/util/ignore-errors.js';
 import { warnAtCallSite } from '../../check/warn-at-call-site.js';
 import { clientScopes } from '../../transaction/scope/current-transaction.js';
 import { checkInternals } from '../../transaction/client/internals.js';
@@ -33,6 +34,14 @@ export const transactionViews = new WeakMap<object, object>();
 
 export function isTransactionHost(candidate: unknown): candidate is Host {
   return hasMethods(candidate, 'isTransactionActive', 'withTransaction');
+}
+
+/** Returns what is wrong with hosts that are not registered, unless their clients join fenced transactions anyway. */
+export function findHostProblem(hosts: object[], isJoined: (client: unknown) => boolean): string | undefined {
+  return hosts.every((host) => ignoreErrors(() => isJoined(Reflect.get(host, 'tx'))))
+    ? undefined
+    : 'queries on `txHost.tx` and in @Transactional() methods are neither fenced nor rolled back. Set the ' +
+        '`transactions` option of LockModule to clsTransactions(txHost). With TypeORM, set `joinRepositories: true` instead.';
 }
 
 export function separateTransactions(txHost: object): void {

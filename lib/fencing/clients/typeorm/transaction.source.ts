@@ -1,0 +1,18 @@
+import type { DataSource } from 'typeorm';
+import type { TransactionSource } from '../providers.js';
+import { findCurrentTransaction } from './current-transaction.js';
+import { findFenceTableProblem } from './fence-table.check.js';
+import { fencedTransaction } from './fenced.transaction.js';
+
+export function createTransactionSource(
+  dataSource: DataSource,
+  { mysqlIdleTimeout, joinRepositories }: Partial<Record<'mysqlIdleTimeout' | 'joinRepositories', boolean | undefined>>,
+): TransactionSource {
+  return {
+    run: (held, tick, callback) =>
+      fencedTransaction(dataSource, held, { tick, mysqlIdleTimeout, joinRepositories }, callback),
+    isInTransaction: () => findCurrentTransaction() !== undefined,
+    joins: (client) => joinRepositories === true && client === dataSource.manager,
+    findProblem: () => findFenceTableProblem(dataSource),
+  };
+}
