@@ -1,6 +1,6 @@
 import type { EventEmitter } from 'node:events';
 import type { Send } from '../../transaction/dialect/dialects.js';
-import { isBehindPgpool } from '../../transaction/dialect/proxy.detector.js';
+import { isDirectPostgres } from '../../transaction/dialect/proxy.detector.js';
 import {
   asClient,
   hasMethods,
@@ -9,8 +9,6 @@ import {
   type WithMethods,
 } from '../../transaction/client/transaction-client.js';
 import { createPoolClient, type PooledConnection } from './pool.client.js';
-
-const poolsWithoutPgpool = new WeakSet<object>();
 
 /** Connects fenced transactions to a `Pool` of `pg`. */
 export function pgTransactions<Client extends WithMethods<'connect'> & { readonly totalCount: number }>(
@@ -22,18 +20,14 @@ export function pgTransactions<Client extends WithMethods<'connect'> & { readonl
     connect: () => client.connect(),
     destroy: (connection) => connection.release(true),
     beginSql: 'BEGIN',
-    begin: (connection, statements, send) =>
-      poolsWithoutPgpool.has(pool) ? begin(connection, statements, send) : send(['BEGIN', ...statements]),
-    async inspect(connection) {
-      if (!(await isBehindPgpool(connection))) poolsWithoutPgpool.add(pool);
-    },
+    begin: (connection, statements, send) => begin(pool, connection, statements, send),
   });
 }
 
 /** Some test libraries keep a transaction open, and replace each BEGIN with a savepoint. */
-async function begin(connection: object, statements: readonly string[], send: Send): Promise<unknown> {
+async function begin(pool: object, connection: object, statements: readonly string[], send: Send): Promise<unknown> {
   const isInTransaction = (connection as { getTransactionStatus?(): unknown }).getTransactionStatus?.() === 'T';
-  if (isInTransaction) return await send(['BEGIN', ...statements]);
+  if (isInTransaction || !(await isDirectPostgres(pool, connection))) return await send(['BEGIN', ...statements]);
   const results = await send([['BEGIN', ...statements].join('; ')]);
   // A single result means that such a library has replaced the whole message.
   return Array.isArray(results) ? results.at(-1) : await send(statements);

@@ -1,9 +1,4 @@
-import {
-  type ClientAdapter,
-  type PoolControl,
-  type WatchedTransaction,
-  withHooks,
-} from '../../transaction/client/client-adapter.js';
+import { type PoolControl, type WatchedTransaction, withHooks } from '../../transaction/client/client-adapter.js';
 import type { StatementMonitor } from '../../transaction/statements/statement.monitor.js';
 import type { Methods, TransactionClient } from '../../transaction/client/transaction-client.js';
 import { createConnectionView } from './connection.view.js';
@@ -13,7 +8,6 @@ export type PooledConnection = Methods<'query'> & Methods<'release' | 'destroy',
 interface Driver {
   connect(): Promise<PooledConnection>;
   destroy(connection: PooledConnection): void;
-  readonly inspect?: ClientAdapter['inspect'];
   readonly beginSql: string;
   readonly begin: PoolControl['begin'];
   /** Whether the pool fails a request instead of queueing it, so that a call must wait for the reset. */
@@ -34,7 +28,6 @@ export function createPoolClient<Tx>(client: object, driver: Driver): Transactio
     reportsReplies: true,
     pool,
     watch,
-    inspect: driver.inspect,
     findConnection: (tx: object) => tx,
   };
   return withHooks({ client, transaction, query }, hooks);

@@ -1,18 +1,17 @@
 import type { DataSource, QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../../core/contract/errors.js';
 import type { SqlEngine } from '../../../sql-common/engine.js';
-import { isBehindMysqlProxy, isBehindPgpool } from '../../transaction/dialect/proxy.detector.js';
+import { isBehindMysqlProxy, isDirectPostgres } from '../../transaction/dialect/proxy.detector.js';
+import { createUnusedRunner } from './runner.inspection.js';
 import { getSqliteTransactionQueue } from './sqlite.transaction-queue.js';
 
-type Send = (sql: string) => Promise<unknown>;
+type Send = () => Promise<unknown>;
 
 /** The engine-specific steps of running a transaction on a DataSource. */
 export interface EngineAdapter {
   readonly engine: SqlEngine;
-  /** Whether a proxy must see BEGIN as a statement of its own. */
-  readonly needsSeparateBegin?: boolean;
-  /** Finds that out for later transactions, if it is still unknown. Call it in an open transaction. */
-  detectProxy?(runner: QueryRunner): Promise<void>;
+  /** Whether BEGIN may share a message with the fencing check, which a proxy could misread. */
+  readonly canShareBegin?: (connection: object) => boolean | Promise<boolean>;
   /** The schema that qualifies the name of the fence table. */
   readonly schema: string | undefined;
   /**
@@ -28,8 +27,6 @@ export interface EngineAdapter {
   /** Sends COMMIT with `send`. */
   commit(send: Send, mayWait: () => boolean): Promise<unknown>;
 }
-
-const behindPgpool = new WeakMap<DataSource, boolean>();
 
 type Connect = (runner: QueryRunner) => Promise<unknown>;
 
@@ -49,30 +46,17 @@ export async function createEngineAdapter(
       schema: undefined,
       run: (mayWait, work) => queue.run(mayWait, work),
       acquireWriteLock: (mayWait) => queue.acquireWriteLock(mayWait),
-      commit: (send, mayWait) => queue.commit(() => send('COMMIT'), mayWait),
+      commit: (send, mayWait) => queue.commit(send, mayWait),
     };
   }
   const pooled = {
     run: <T>(_mayWait: () => boolean, work: (source: DataSource) => Promise<T>) => work(dataSource),
     acquireWriteLock: () => Promise.resolve(),
-    commit: (send: Send) => send('COMMIT'),
+    commit: (send: Send) => send(),
   };
   if (type === 'postgres') {
-    // In an aborted transaction, PostgreSQL silently turns COMMIT into ROLLBACK. The SELECT fails instead, so the
-    // caller gets an error.
-    const commit = (send: Send) => send('SELECT 1; COMMIT');
-    const detectProxy = async (runner: QueryRunner): Promise<void> => {
-      if (!behindPgpool.has(dataSource)) behindPgpool.set(dataSource, await isBehindPgpool(await runner.connect()));
-    };
-    const needsSeparateBegin = behindPgpool.get(dataSource) ?? true;
-    return {
-      engine: 'postgres',
-      schema: dataSource.options.schema,
-      ...pooled,
-      commit,
-      needsSeparateBegin,
-      detectProxy,
-    };
+    const canShareBegin = (connection: object) => isDirectPostgres(dataSource, connection);
+    return { engine: 'postgres', schema: dataSource.options.schema, canShareBegin, ...pooled };
   }
   if (type === 'mysql' || type === 'mariadb') {
     return { ...(await detectMysqlVariant(dataSource, connect)), schema: undefined, ...pooled };
@@ -83,7 +67,7 @@ export async function createEngineAdapter(
   );
 }
 
-type MysqlVariant = Pick<EngineAdapter, 'engine' | 'needsSeparateBegin'>;
+type MysqlVariant = Pick<EngineAdapter, 'engine' | 'canShareBegin'>;
 
 const detectedEngines = new WeakMap<DataSource, MysqlVariant>();
 
@@ -94,7 +78,7 @@ const detectedEngines = new WeakMap<DataSource, MysqlVariant>();
 async function detectMysqlVariant(dataSource: DataSource, connect: Connect): Promise<MysqlVariant> {
   const cached = detectedEngines.get(dataSource);
   if (cached !== undefined) return cached;
-  const runner = dataSource.createQueryRunner();
+  const runner = createUnusedRunner(dataSource);
   await connect(runner);
   try {
     const [row] = (await runner.query('SELECT VERSION() AS version, CONNECTION_ID() AS id')) as {
@@ -102,7 +86,8 @@ async function detectMysqlVariant(dataSource: DataSource, connect: Connect): Pro
       id: unknown;
     }[];
     const engine = /mariadb/i.test(row?.version ?? '') ? 'mariadb' : 'mysql';
-    const variant: MysqlVariant = { engine, needsSeparateBegin: isBehindMysqlProxy(await runner.connect(), row?.id) };
+    const canShare = engine === 'mariadb' && !isBehindMysqlProxy(await runner.connect(), row?.id);
+    const variant: MysqlVariant = { engine, canShareBegin: () => canShare };
     detectedEngines.set(dataSource, variant);
     return variant;
   } finally {

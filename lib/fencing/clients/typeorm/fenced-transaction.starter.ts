@@ -9,11 +9,6 @@ import { createFencingCheck } from './fencing-check.js';
 import { connectFromPool } from './pool.js';
 import { beginTransaction, type FencedTransactionOptions, type OpenTransaction } from './transaction.js';
 
-interface OpenFencedTransaction extends OpenTransaction {
-  /** The lock wait and idle timeout that was requested from the server for this transaction. */
-  readonly timeoutMs: number;
-}
-
 /**
  * Begins a transaction and runs the fencing check as its first step. An attempt that conflicts with another transaction
  * is rolled back and retried while the lease is held. The user's callback runs afterwards, so it is never retried.
@@ -25,24 +20,23 @@ export async function beginFencedTransaction(
   adapter: EngineAdapter,
   lease: Lease | LeaseSet,
   options: FencedTransactionOptions,
-): Promise<OpenFencedTransaction> {
-  const { engine } = adapter;
+): Promise<OpenTransaction> {
+  const { engine, canShareBegin: sendsOpening } = adapter;
   const mayWait = (): boolean => hasTimeLeft(lease);
-  const connect = (runner: QueryRunner): Promise<void> => connectFromPool(runner, mayWait, getErrorContext(lease));
+  const connect = (runner: QueryRunner) => connectFromPool(runner, mayWait, getErrorContext(lease));
   for (let attempt = 1; ; attempt++) {
     const fences = listFences(lease, options.tick);
-    const timeoutMs = getTimeoutMs(lease);
-    const { raise, restore, ...check } = createFencingCheck(adapter, options, timeoutMs);
-    const sendsOpening = check.sendsOpening && !adapter.needsSeparateBegin;
-    const afterBegin = async (runner: QueryRunner, opening: readonly string[]): Promise<void> => {
-      await adapter.acquireWriteLock(mayWait);
-      await raise(runner, fences, opening);
-      await adapter.detectProxy?.(runner);
-    };
+    const { raise, restore } = createFencingCheck(adapter, options, getTimeoutMs(lease));
+    const check = (runner: QueryRunner, opening: readonly string[] = []) => raise(runner, fences, opening);
+    const lockAndCheck = (runner: QueryRunner) => adapter.acquireWriteLock(mayWait).then(() => check(runner));
     try {
-      // SQLite does not use the pool. Its dedicated connection is already open.
-      const pooled = engine === 'sqlite' ? {} : { connect, isolation: options.isolation };
-      return { ...(await beginTransaction(source, { afterBegin, sendsOpening, restore, ...pooled })), timeoutMs };
+      return await beginTransaction(
+        source,
+        // SQLite does not use the pool. Its dedicated connection is already open.
+        engine === 'sqlite'
+          ? { fencedOn: engine, afterBegin: lockAndCheck }
+          : { fencedOn: engine, afterBegin: check, connect, isolation: options.isolation, sendsOpening, restore },
+      );
     } catch (error) {
       // On SQLite, the attempt has already waited for the write lock, and no conflict is possible once that lock is held.
       if (engine === 'sqlite' || diagnoseFenceError(engine, error).kind !== 'conflict' || !mayWait()) throw error;

@@ -1,4 +1,5 @@
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
+import { LockBackendError } from '../../../core/contract/errors.js';
 import { assertKnownOptions, parseBoolean } from '../../../core/contract/option-checks.js';
 import type { InternalLease } from '../../../core/lease/internal-lease.js';
 import type { Lease } from '../../../core/lease/lease.js';
@@ -8,17 +9,15 @@ import { unwrapDriverError } from '../../../sql-common/diagnosis.js';
 import { toFenceError } from '../../check/fence.diagnosis.js';
 import { toTransactionLease } from '../../transaction/to-transaction-lease.js';
 import { isClosedConnection, toLostError } from '../../transaction/transaction.errors.js';
-import { getErrorContext, hasTimeLeft, toLeaseArray } from '../../transaction/transaction-leases.js';
+import { getErrorContext, getTimeoutMs, hasTimeLeft, toLeaseArray } from '../../transaction/transaction-leases.js';
 import { assertNoOpenTransaction, runInTransactionScope } from './current-transaction.js';
 import { beginFencedTransaction } from './fenced-transaction.starter.js';
 import { unwrapDataSource } from './data-source.js';
 import { createEngineAdapter } from './engine.adapter.js';
-import { explainIdleTimeout, isRunnerReleasedError } from './idle-timeout.js';
 import { JoinedTransaction } from './joining/joined.transaction.js';
 import { QueryRouter } from './joining/query.router.js';
 import { connectFromPool } from './pool.js';
-import type { SendCommit } from './query.monitor.js';
-import { runAndCommit, type FencedTransactionOptions } from './transaction.js';
+import { runAndCommit, type FencedTransactionOptions, type OpenTransaction } from './transaction.js';
 
 type Work<T> = (manager: EntityManager) => Promise<T>;
 
@@ -75,56 +74,52 @@ export async function fencedTransaction<T>(
   assertNoOpenTransaction(given, lease);
   const dataSource = unwrapDataSource(given);
   const context = getErrorContext(lease);
-  const isHeld = (): boolean => {
-    lease.assertHeld();
-    return true;
-  };
-  const connectWhileHeld = (runner: QueryRunner): Promise<void> => connectFromPool(runner, isHeld, context);
+  const mayWait = (): boolean => hasTimeLeft(lease);
+  const connectWhileHeld = (runner: QueryRunner) => connectFromPool(runner, mayWait, context);
   const adapter = await createEngineAdapter(dataSource, connectWhileHeld).catch((error: unknown) => {
     // Only MySQL and MariaDB run a query here, to detect the server type.
     throw toFenceError(error, { engine: 'mysql', table: options.table, typeorm: dataSource.options }, context);
   });
-  const mayWait = (): boolean => hasTimeLeft(lease);
-  const progress = { hasBegun: false, isCommitting: false };
+  const { engine, schema } = adapter;
+  const progress: { transaction?: OpenTransaction; isCommitting?: boolean } = {};
   const assertHeld = (): void => lease.assertHeld();
-  const sendCommit: SendCommit = (send) => {
+  const sendCommit = (send: () => Promise<unknown>) => {
     // The subscribers may have taken a long time.
     lease.assertHeld();
     progress.isCommitting = true;
     return adapter.commit(send, mayWait);
   };
-  const explainLoss = (error: unknown): unknown =>
-    progress.isCommitting || !isClosedRunner(error) ? undefined : toLostError(lease, error);
   const router = new QueryRouter(dataSource, getMethodName(lease));
   try {
     const result = await adapter.run(mayWait, async (source) => {
-      const transaction = await beginFencedTransaction(source, adapter, lease, options);
-      progress.hasBegun = true;
-      const runWork = (manager: EntityManager): Promise<T> => {
-        const joined = joins
-          ? new JoinedTransaction(dataSource, transaction.runner, adapter.engine, options.isolation)
-          : undefined;
-        return runInTransactionScope(dataSource, manager, () => router.run(joined, () => work(manager)), lease);
-      };
-      const run = (): Promise<T> =>
-        runAndCommit(transaction, runWork, { engine: adapter.engine, sendCommit, assertHeld, joins }).catch(
-          (error: unknown) => {
-            throw explainLoss(error) ?? error;
-          },
-        );
-      return await (adapter.engine === 'postgres' ? explainIdleTimeout(transaction, context, run) : run());
+      const transaction = (progress.transaction = await beginFencedTransaction(source, adapter, lease, options));
+      const { monitor, postgres } = transaction;
+      const joined = joins ? new JoinedTransaction(dataSource, monitor, engine, options.isolation) : undefined;
+      if (postgres) postgres.sendsInTurn = joins;
+      const runWork = (manager: EntityManager): Promise<T> =>
+        runInTransactionScope(dataSource, manager, () => router.run(joined, () => work(manager)), lease);
+      return await runAndCommit(transaction, runWork, { engine, sendCommit, assertHeld });
     });
     router.end('committed');
     return result;
   } catch (error) {
     router.end('rolled back');
-    if (progress.hasBegun) throw error;
-    const { engine, schema } = adapter;
-    throw (
-      explainLoss(error) ??
-      toFenceError(error, { engine, schema, table: options.table, typeorm: dataSource.options }, context)
-    );
+    if (isClosedRunner(error)) {
+      const lost = progress.isCommitting ? undefined : toLostError(lease, error);
+      if (lost) throw lost;
+      if (progress.transaction?.postgres?.hasTimedOut) throw createIdleError(lease, error);
+    }
+    if (progress.transaction) throw error;
+    throw toFenceError(error, { engine, schema, table: options.table, typeorm: dataSource.options }, context);
   }
+}
+
+function createIdleError(lease: Lease | LeaseSet, cause: unknown): LockBackendError {
+  return new LockBackendError(
+    `The fenced transaction was idle for over ${Math.floor(getTimeoutMs(lease))} ms (the lease length) and was rolled back by PostgreSQL. ` +
+      'Move slow work, such as HTTP calls, out of the transaction, or use a longer `lease`.',
+    { ...getErrorContext(lease), outcome: 'not-applied', cause },
+  );
 }
 
 /** Returns the name of the `@Locked` method that holds the lease. A claim has no settings. */
@@ -135,5 +130,7 @@ function getMethodName(lease: Lease | LeaseSet): string | undefined {
 /** Only TypeORM's own errors count, because the callback may also use other sockets. */
 function isClosedRunner(error: unknown): boolean {
   const driverError = unwrapDriverError(error);
-  return isRunnerReleasedError(error) || (driverError !== error && isClosedConnection(driverError));
+  // This error has no code.
+  const isReleased = error instanceof Error && /query runner (was )?already released/i.test(error.message);
+  return isReleased || (driverError !== error && isClosedConnection(driverError));
 }

@@ -13,8 +13,9 @@ import { getDefaultTokenField, toSingleToken } from '../../check/to-fencing-toke
 import type { FencingToken } from '../../check/fencing-token.js';
 import { castToBigInt } from '../../check/statement.js';
 import type { SqlEngine } from '../../../sql-common/engine.js';
+import { createView } from '../../transaction/client/create-view.js';
 import { getDataSource } from './data-source.js';
-import { isJoined } from './joining/joined.transaction.js';
+import { JoinedRunner } from './joining/joined.runner.js';
 
 /** Options of {@link fencedUpdate}. */
 export interface FencedUpdateOptions {
@@ -109,10 +110,12 @@ function selectMatchingRows<E extends ObjectLiteral>(
   where: FindOptionsWhere<E>,
 ): SelectQueryBuilder<E> {
   // TypeORM refuses a locking read unless the runner reports a transaction.
-  const reader =
-    isJoined(runner) && !runner.isTransactionActive
-      ? (Object.create(runner, { isTransactionActive: { value: true } }) as QueryRunner)
-      : runner;
+  const reader = JoinedRunner.is(runner)
+    ? Object.assign(
+        createView(runner, () => undefined),
+        { isTransactionActive: true },
+      )
+    : runner;
   const query = runner.manager.createQueryBuilder(entity, 'row', reader).withDeleted().where(where);
   const needsLockingRead = reader.isTransactionActive && getEngine(runner.manager) !== 'sqlite';
   return needsLockingRead ? query.setLock('pessimistic_read') : query;

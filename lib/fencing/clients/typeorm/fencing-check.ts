@@ -12,7 +12,6 @@ import {
 import type { FencingToken } from '../../check/fencing-token.js';
 import { raiseFences } from '../../check/raise-fences.js';
 import type { Statement } from '../../check/statement.js';
-import { queryAfterOpening } from './deferred-begin.js';
 import type { EngineAdapter } from './engine.adapter.js';
 import type { FencedTransactionOptions } from './transaction.js';
 
@@ -28,13 +27,12 @@ const MARIADB_IDLE_TIMEOUTS = [
  * process. Without them, its fence rows would stay locked and block every later holder.
  */
 interface FencingCheck {
+  /** Sends `opening` first: the statements that begin the transaction, if the engine's adapter can share them. */
   readonly raise: (
     runner: QueryRunner,
     fences: readonly FencingToken[],
     opening: readonly string[],
   ) => Promise<unknown>;
-  /** Whether `raise` sends `opening`, the statements that begin the transaction. Otherwise that list must be empty. */
-  readonly sendsOpening?: boolean;
   /** Restores session settings that would outlive the transaction. Runs before the connection returns to the pool. */
   readonly restore?: ((runner: QueryRunner) => Promise<void>) | undefined;
 }
@@ -48,11 +46,10 @@ export function createFencingCheck(
   const table = quoteFenceTable({ engine, schema, table: options.table });
   if (engine === 'postgres') {
     return {
-      sendsOpening: true,
       raise: (runner, fences, opening) =>
-        checkFences(fences, async (batch) => {
-          const upsert = buildPostgresUpsert(table, batch, timeoutMs);
-          return (await queryAfterOpening(runner, batch[0] === fences[0] ? opening : [], upsert)) as Row[];
+        checkFences(fences, (batch) => {
+          const first = batch[0] === fences[0] ? opening : [];
+          return runner.query([...first, buildPostgresUpsert(table, batch, timeoutMs)].join('; ')) as Promise<Row[]>;
         }),
     };
   }
@@ -78,7 +75,6 @@ function createSqliteCheck(table: string | undefined): FencingCheck {
 function createMariadbCheck(table: string, seconds: number): FencingCheck {
   const session = changeSession(MARIADB_IDLE_TIMEOUTS, seconds);
   return {
-    sendsOpening: true,
     raise: (runner, fences, opening) =>
       checkFences(fences, async (batch) => {
         const upsert = `SET STATEMENT innodb_lock_wait_timeout = ${seconds} FOR ${buildMysqlUpsert(table, batch)}`;

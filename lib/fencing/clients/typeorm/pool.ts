@@ -1,6 +1,6 @@
 import type { QueryRunner } from 'typeorm';
 import { LockBackendError, type LockErrorContext } from '../../../core/contract/errors.js';
-import { withTimeout } from '../../../core/util/watchdog.js';
+import { startWatchdog } from '../../../core/util/watchdog.js';
 import { getDataSource } from './data-source.js';
 
 /** Longer than any normal wait on a busy pool. */
@@ -14,29 +14,39 @@ const POLL_INTERVAL_MS = 250;
  * @param mayWait Returns whether to keep waiting. It may also throw to abort the wait.
  * @throws LockBackendError if no connection becomes available in time
  */
-export async function connectFromPool(
+export function connectFromPool(
   runner: QueryRunner,
   mayWait: () => boolean,
   context: LockErrorContext,
-): Promise<void> {
+): Promise<unknown> {
   const deadline = performance.now() + CONNECT_TIMEOUT_MS;
   const wasInitialized = getDataSource(runner).isInitialized;
-  const connection = { isReady: false };
-  const connected = runner.connect().then(() => {
-    connection.isReady = true;
+  return new Promise((resolve, reject) => {
+    const connecting = runner.connect();
+    let stopPolling: (() => void) | undefined;
+    const fail = (error: Error): void => {
+      stopPolling?.();
+      reject(isPoolError(error) ? createPoolExhaustedError(error, context) : error);
+    };
+    const poll = (): void => {
+      try {
+        if (performance.now() >= deadline || !mayWait())
+          throw new Error('Timed out waiting for a connection from the pool.');
+        // A pool of pg that has ended never answers its waiters.
+        if (wasInitialized && !getDataSource(runner).isInitialized) throw createDestroyedError(context);
+        stopPolling = startWatchdog(POLL_INTERVAL_MS, poll, true);
+      } catch (error) {
+        // Release a late connection when it arrives. Releasing the runner before then would leak the connection.
+        void connecting.then(() => runner.release()).catch(() => undefined);
+        fail(error as Error);
+      }
+    };
+    connecting.then((connection) => {
+      stopPolling?.();
+      resolve(connection);
+    }, fail);
+    poll();
   });
-  try {
-    while (!connection.isReady && performance.now() < deadline && mayWait()) {
-      // A pool of pg that has ended never answers its waiters.
-      if (wasInitialized && !getDataSource(runner).isInitialized) throw createDestroyedError(context);
-      await withTimeout(connected, POLL_INTERVAL_MS, { keepAlive: true });
-    }
-    if (!connection.isReady) throw new Error('Timed out waiting for a connection from the pool.');
-  } catch (error) {
-    // Release a late connection when it arrives. Releasing the runner before then would leak the connection.
-    void connected.then(() => runner.release()).catch(() => undefined);
-    throw isPoolError(error) ? createPoolExhaustedError(error, context) : error;
-  }
 }
 
 /** Server and network errors have a `code`. Errors raised by the pool itself do not. */

@@ -1,59 +1,93 @@
 import type { QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../../core/contract/errors.js';
 import { ContextSlot } from '../../../core/util/context-slot.js';
+import { intercept } from '../../../core/util/intercept.js';
+import { PendingWork } from '../../../core/util/pending-work.js';
 import type { SqlEngine } from '../../../sql-common/engine.js';
 import { commitsImplicitly, controlsTransaction } from '../../transaction/statements/transaction-control.js';
 import { createEndedError, createLateQueryError } from '../../transaction/transaction.errors.js';
 import { warnAtCallSite } from '../../check/warn-at-call-site.js';
 import { isInCallback } from './current-transaction.js';
 import { endsMysqlTransaction } from './deadlock.guard.js';
+import type { SavepointStack } from './joining/savepoint.stack.js';
+import { isUnmodified } from './runner.inspection.js';
 
 type Query = (...args: unknown[]) => Promise<unknown>;
 
 /** Sends COMMIT with `send`, in the form that the engine needs. */
-export type SendCommit = (send: (sql: string) => Promise<unknown>) => Promise<unknown>;
+type SendCommit = (send: (sql: string) => Promise<unknown>) => Promise<unknown>;
 
 /** The runner whose transaction the current async context is ending. This includes TypeORM's subscribers. */
 const ending = new ContextSlot<{ runner: QueryRunner | undefined }>();
 
+const IMPLICIT_COMMIT =
+  'With `joinRepositories`, a statement such as TRUNCATE, CREATE or ALTER would commit the fenced transaction early. ' +
+  'Move it out of the transaction. Instead of clear(), which sends TRUNCATE, delete the rows.';
+
 /**
- * Intercepts the queries of a transaction callback so that none runs outside the transaction. That could happen if the
- * callback catches an error that ended the transaction, or does not await a query.
+ * The path of every query of one transaction. It ensures that none runs outside the transaction, which could happen if
+ * the callback catches an error that ended the transaction, or does not await a query.
  */
 export class QueryMonitor {
   /** How the transaction has ended, as far as its statements show. */
   outcome: 'committed' | 'rolled back' | undefined;
-  #phase: 'callback' | 'before commit' | 'commit' | 'after commit' | 'rollback' = 'callback';
+  phase: 'begin' | 'callback' | 'before commit' | 'commit' | 'after commit' | 'rollback' = 'begin';
+  /** While this is set, it collects the statements instead of the server. */
+  heldBack: string[] | undefined;
+  /** Set with `joinRepositories`. */
+  savepoints: SavepointStack | undefined;
+  /** Until this is set, a subscriber or a listener could return the connection with its transaction still open. */
+  mayRelease = false;
+  readonly running = new PendingWork();
+  readonly isUnmodified: boolean;
   #lastFailure: { readonly error: unknown } | undefined;
   /** The error after which the transaction must not commit. */
   #abortedBy: { readonly error: unknown } | undefined;
   #sendCommit: SendCommit | undefined;
-  #mayRelease = false;
-  readonly #runningQueries = new Set<Promise<void>>();
   readonly #send: Query;
 
   /** @param fencedOn The engine of a fenced transaction. The callback of a plain one may end it manually. */
   constructor(
-    private readonly runner: QueryRunner,
+    readonly runner: QueryRunner,
     private readonly fencedOn: SqlEngine | undefined,
   ) {
-    this.#send = runner.query.bind(runner) as Query;
-    Object.assign(runner, { query: (...args: unknown[]) => this.#query(args) });
+    this.isUnmodified = isUnmodified(runner);
+    this.#send = Reflect.get(runner, 'query') as Query;
+    intercept(runner, 'query', (args) => this.query(runner, args));
     // On SQLite, TypeORM itself releases the one runner, which has no effect.
     if (fencedOn === undefined || fencedOn === 'sqlite') return;
-    const release = runner.release.bind(runner);
-    runner.release = async () => {
+    intercept(runner, 'release', (_, release) => {
       // On MySQL, TypeORM would release the connection again, although another call may be using it by now.
-      if (runner.isReleased) return;
-      if (!this.#mayRelease || isInCallback(runner)) throw createReleaseError();
-      await release();
-    };
+      if (runner.isReleased) return Promise.resolve();
+      return this.mayRelease && !isInCallback(runner) ? release() : Promise.reject(createReleaseError());
+    });
   }
 
-  /** Rejects all further queries from the callback, and waits for those that are running. */
-  async endCallback(next: 'before commit' | 'rollback'): Promise<void> {
-    this.#phase = next;
-    if (this.#runningQueries.size > 0) await Promise.all(this.#runningQueries);
+  /** Checks and sends a query of the transaction's own runner, or of a joined one. */
+  async query(runner: QueryRunner, args: unknown[]): Promise<unknown> {
+    const sql = String(args[0]);
+    if (this.heldBack) return void this.heldBack.push(sql);
+    if (this.phase === 'begin') return await this.#send.apply(runner, args);
+
+    const isEnding = ending.getStore()?.runner === this.runner;
+    const isOwnCommit = isEnding && sql === 'COMMIT';
+    this.savepoints?.admit(runner);
+    if (!isEnding) this.#assertInTime();
+    if (!isOwnCommit) this.#refuseControl(runner, sql);
+    if (this.#needsOpenTransaction(sql)) this.assertOpen();
+
+    this.running.start();
+    try {
+      if (isOwnCommit && this.#sendCommit && !this.outcome) return await this.#commit(this.#sendCommit, args);
+      if (/^ROLLBACK$/i.test(sql)) return await this.#rollBack(args);
+      // Loggers and subscribers see the sender. Only the transaction's runner has a subclass's state, or knows of a release.
+      return await this.#send.apply(this.isUnmodified && !this.runner.isReleased ? runner : this.runner, args);
+    } catch (error) {
+      this.#recordFailure(error);
+      throw error;
+    } finally {
+      this.running.end();
+    }
   }
 
   /** @throws the error that already ended the transaction, because COMMIT would succeed without reporting it */
@@ -78,60 +112,31 @@ export class QueryMonitor {
     }
   }
 
-  /** Until this is called, a subscriber or a listener could return the connection with its transaction still open. */
-  allowRelease(): void {
-    this.#mayRelease = true;
-  }
-
-  async #query(args: unknown[]): Promise<unknown> {
-    const sql = String(args[0]);
-    const isEnding = ending.getStore()?.runner === this.runner;
-    const isOwnCommit = isEnding && sql === 'COMMIT';
-    if (!isEnding) this.#assertInTime();
-    if (!isOwnCommit) this.#refuseControl(sql);
-    if (this.#needsOpenTransaction(sql)) this.assertOpen();
-
-    const finish = this.#addRunningQuery();
-    try {
-      if (isOwnCommit && this.#sendCommit && !this.outcome) return await this.#commit(this.#sendCommit, args);
-      return await (/^ROLLBACK$/i.test(sql) ? this.#rollBack(args) : this.#send(...args));
-    } catch (error) {
-      this.#lastFailure = { error };
-      if (endsMysqlTransaction(error)) this.#abortedBy = this.#lastFailure;
-      throw error;
-    } finally {
-      finish();
-    }
+  #recordFailure(error: unknown): void {
+    this.#lastFailure = { error };
+    if (!endsMysqlTransaction(error)) return;
+    this.#abortedBy = this.#lastFailure;
+    // The savepoints are gone too, and that error would hide this one.
+    this.savepoints?.recordFailure(error);
   }
 
   /** A rollback is always allowed, and so are the queries of subscribers once the outcome is decided. */
   #needsOpenTransaction(sql: string): boolean {
-    const isDecided = this.#phase === 'rollback' || this.outcome === 'committed';
+    const isDecided = this.phase === 'rollback' || this.outcome === 'committed';
     return !isDecided && !/^ROLLBACK\b/i.test(sql);
-  }
-
-  /** @returns a function to call when the query has ended */
-  #addRunningQuery(): () => void {
-    let finish!: () => void;
-    const running = new Promise<void>((resolve) => (finish = resolve));
-    this.#runningQueries.add(running);
-    return () => {
-      this.#runningQueries.delete(running);
-      finish();
-    };
   }
 
   /** @throws LockUsageError if the application's query is late */
   #assertInTime(): void {
     // A commit subscriber may also send its queries from another async context.
-    const isSubscriberTurn = this.#phase === 'before commit' || this.#phase === 'after commit';
-    const isInTime = this.#phase === 'callback' || (isSubscriberTurn && !isInCallback(this.runner));
+    const isSubscriberTurn = this.phase === 'before commit' || this.phase === 'after commit';
+    const isInTime = this.phase === 'callback' || (isSubscriberTurn && !isInCallback(this.runner));
     if (!isInTime) throw createLateQueryError();
   }
 
   /** @throws LockUsageError if a query of the callback or of a subscriber would end a fenced transaction */
-  #refuseControl(sql: string): void {
-    if (this.#phase !== 'callback' && this.#phase !== 'before commit') return;
+  #refuseControl(runner: QueryRunner, sql: string): void {
+    if (this.phase !== 'callback' && this.phase !== 'before commit') return;
     // TypeORM itself sends this ROLLBACK if an earlier error prevents a nested transaction from starting.
     if (!this.fencedOn || sql === 'ROLLBACK') return;
     if (controlsTransaction(sql, this.fencedOn)) {
@@ -139,6 +144,7 @@ export class QueryMonitor {
       this.assertOpen();
     }
     if (commitsImplicitly(sql, this.fencedOn)) {
+      if (runner !== this.runner) this.savepoints?.fail(IMPLICIT_COMMIT);
       warnAtCallSite(
         'A statement such as TRUNCATE, CREATE or ALTER has committed a fenced transaction early, so its writes are neither atomic ' +
           'nor fenced. Move the statement out of the transaction, or use DELETE instead of TRUNCATE.',
@@ -149,16 +155,16 @@ export class QueryMonitor {
   async #rollBack(args: unknown[]): Promise<unknown> {
     // Recorded before it is sent, because COMMIT could otherwise queue up behind it.
     this.#abortedBy ??= this.#lastFailure ?? { error: createManualRollbackError() };
-    const result = await this.#send(...args);
+    const result = await this.#send.apply(this.runner, args);
     this.outcome ??= 'rolled back';
     return result;
   }
 
   async #commit(sendCommit: SendCommit, [, ...rest]: unknown[]): Promise<unknown> {
-    this.#phase = 'commit';
-    const result = await sendCommit((sql) => this.#send(sql, ...rest));
+    this.phase = 'commit';
+    const result = await sendCommit((sql) => this.#send.call(this.runner, sql, ...rest));
     this.outcome = 'committed';
-    this.#phase = 'after commit';
+    this.phase = 'after commit';
     return result;
   }
 }

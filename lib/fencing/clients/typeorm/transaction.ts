@@ -1,13 +1,11 @@
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../../core/contract/errors.js';
-import { runWithoutCaller } from '../../../core/util/current-caller.js';
 import type { SqlEngine } from '../../../sql-common/engine.js';
 import { warnAfterCommit } from '../../transaction/transaction.errors.js';
 import { guardAgainstDeadlock } from './deadlock.guard.js';
-import { deferBegin, isBeginObserved } from './deferred-begin.js';
-import { queueQueries } from './joining/pg.queue.js';
-import { closeOnDestroy } from './postgres.shutdown.js';
-import { QueryMonitor, type SendCommit } from './query.monitor.js';
+import { type PgClient, PostgresConnection, watchShutdown } from './postgres.connection.js';
+import { QueryMonitor } from './query.monitor.js';
+import { createUnusedRunner, isBeginObserved } from './runner.inspection.js';
 
 /** A transaction isolation level. Ignored on SQLite, where transactions are always serializable. */
 export type Isolation = 'READ COMMITTED' | 'REPEATABLE READ' | 'SERIALIZABLE';
@@ -38,19 +36,24 @@ export interface FencedTransactionOptions {
 
 /** An open transaction with exclusive use of its connection. */
 export interface OpenTransaction {
-  readonly runner: QueryRunner;
+  readonly monitor: QueryMonitor;
+  /** The driver's connection. */
+  readonly connection: object;
+  readonly postgres: PostgresConnection | undefined;
   /** Releases the connection. Call it once, after COMMIT or ROLLBACK. */
-  readonly close: () => Promise<void>;
+  readonly close: () => Promise<unknown> | undefined;
 }
 
 interface BeginOptions {
+  /** The engine, if the transaction is fenced. */
+  readonly fencedOn?: SqlEngine;
   readonly isolation?: Isolation | undefined;
   /** Obtains the connection before BEGIN. If it fails, it must not leave a connection checked out. */
-  readonly connect?: ((runner: QueryRunner) => Promise<void>) | undefined;
+  readonly connect?: ((runner: QueryRunner) => Promise<unknown>) | undefined;
   /** Whether `afterBegin` can send the statements that begin the transaction together with its own. */
-  readonly sendsOpening?: boolean | undefined;
+  readonly sendsOpening?: ((connection: object) => boolean | Promise<boolean>) | undefined;
   /** Runs as the first step inside the transaction. It must send `opening` first. */
-  readonly afterBegin: (runner: QueryRunner, opening: readonly string[]) => Promise<void>;
+  readonly afterBegin: (runner: QueryRunner, opening: readonly string[]) => Promise<unknown>;
   /** Runs in the background after the transaction has ended, before the connection is released. */
   readonly restore?: ((runner: QueryRunner) => Promise<void>) | undefined;
 }
@@ -58,34 +61,33 @@ interface BeginOptions {
 /** Begins a transaction. On failure, rolls back, releases the connection and rethrows the original error. */
 export async function beginTransaction(
   source: DataSource,
-  { isolation, connect, sendsOpening = false, afterBegin, restore }: BeginOptions,
+  { fencedOn, isolation, connect, sendsOpening, afterBegin, restore }: BeginOptions,
 ): Promise<OpenTransaction> {
-  // The caller may be a task of an earlier transaction, whose writes on the pool cause a warning.
-  const runner = runWithoutCaller(() => source.createQueryRunner());
-  const connecting = connect?.(runner);
-  const stopWatching =
-    source.options.type === 'postgres' ? await closeOnDestroy(source.driver, runner, connecting) : undefined;
-  await connecting;
+  const runner = createUnusedRunner(source);
+  // The connection may arrive during the shutdown.
+  const shutdown = source.options.type === 'postgres' ? watchShutdown(source.driver) : undefined;
+  const connection = (await (connect ? connect(runner) : runner.connect())) as object;
+  const postgres = shutdown && new PostgresConnection(runner, connection as PgClient, shutdown);
+  const monitor = new QueryMonitor(runner, fencedOn);
   let hasBegun = false;
-  const close = async (): Promise<void> => {
-    stopWatching?.();
+  const close = (): Promise<unknown> | undefined => {
+    postgres?.detach();
+    monitor.mayRelease = true;
     // There is nothing to restore if the transaction never began or the connection is already gone.
-    if (!restore || !hasBegun || runner.isReleased) {
-      await runner.release();
-      return;
-    }
+    if (!restore || !hasBegun || runner.isReleased) return runner.release();
     // The outcome is known, so the caller does not fail with this, and normally does not wait for it.
     const releasing = Promise.allSettled([restoreAndRelease(runner, restore(runner))]);
-    if (limitsWaiting(source)) await releasing;
+    return limitsWaiting(source) ? releasing : undefined;
   };
   try {
-    const start = (): Promise<void> => runner.startTransaction(isolation);
-    let opening: string[] = [];
-    if (sendsOpening && !isBeginObserved(source, runner)) opening = await deferBegin(runner, start);
-    else await start();
+    const opening: string[] = [];
+    if (monitor.isUnmodified && !isBeginObserved(source) && (await sendsOpening?.(connection)))
+      monitor.heldBack = opening;
+    await runner.startTransaction(isolation);
+    monitor.heldBack = undefined;
     hasBegun = true;
     await afterBegin(runner, opening);
-    return { runner, close };
+    return { monitor, connection, postgres, close };
   } catch (error) {
     await rollBack(runner);
     await close();
@@ -110,11 +112,9 @@ async function restoreAndRelease(runner: QueryRunner, restoring: Promise<void>):
 /** How to end a transaction. */
 interface CommitOptions {
   readonly engine: SqlEngine;
-  readonly sendCommit: SendCommit;
+  readonly sendCommit: (send: () => Promise<unknown>) => Promise<unknown>;
   /** Set for a fenced transaction. It runs before TypeORM's subscribers, and throws if the lease has ended. */
   readonly assertHeld?: () => void;
-  /** Whether repositories join the transaction. */
-  readonly joins?: boolean;
 }
 
 /**
@@ -122,44 +122,51 @@ interface CommitOptions {
  * A fenced transaction does not report a failure once it has committed.
  */
 export async function runAndCommit<T>(
-  { runner, close }: OpenTransaction,
+  { monitor, connection, postgres, close }: OpenTransaction,
   work: (manager: EntityManager) => Promise<T>,
-  { engine, sendCommit, assertHeld, joins = false }: CommitOptions,
+  { engine, sendCommit, assertHeld }: CommitOptions,
 ): Promise<T> {
-  const monitor = new QueryMonitor(runner, assertHeld && engine);
+  const { runner, running } = monitor;
+  const removeGuard = engine === 'mysql' || engine === 'mariadb' ? guardAgainstDeadlock(connection) : undefined;
+  // In an aborted transaction, PostgreSQL silently turns COMMIT into ROLLBACK. The SELECT fails instead. A tool that has
+  // replaced BEGIN would not recognise that form, and its own transaction would commit.
+  const commitSql = postgres && !postgres.isSavepoint ? 'SELECT 1; COMMIT' : 'COMMIT';
   let hasSucceeded = false;
-  let removeGuard: (() => Promise<unknown>) | undefined;
   try {
-    if (engine === 'mysql' || engine === 'mariadb')
-      removeGuard = guardAgainstDeadlock(Object(await runner.connect()) as object);
-    if (engine === 'postgres' && joins) removeGuard = queueQueries((await runner.connect()) as object);
+    monitor.phase = 'callback';
     const result = await work(runner.manager);
-    await monitor.endCallback('before commit');
+    monitor.phase = 'before commit';
+    if (!running.isIdle) await running.waitUntilIdle();
     monitor.assertOpen();
     assertHeld?.();
-    await monitor.commit(sendCommit).catch((error: unknown) => {
+    try {
+      await monitor.commit((send) => sendCommit(() => send(commitSql)));
+    } catch (error) {
       if (!assertHeld || monitor.outcome !== 'committed') throw error;
       warnAfterCommit(error);
-    });
+    }
     if (runner.isTransactionActive && monitor.outcome !== 'committed') throw createNestedTransactionError();
     hasSucceeded = true;
     return result;
   } finally {
-    await monitor.endCallback('rollback');
-    await removeGuard?.();
-    await monitor.end(async () => {
-      // A subscriber may have begun another transaction after the commit. If one prevents a nested transaction from
-      // starting, TypeORM forgets the outer one.
-      const isForgotten = !hasSucceeded && !monitor.outcome && !runner.isTransactionActive;
-      await rollBack(runner);
-      if (isForgotten && !runner.isReleased) await forceRollBack(runner);
-    });
-    // A rollback subscriber may have left a transaction running too.
-    await monitor.endCallback('rollback');
-    if (runner.isTransactionActive && !runner.isReleased) await monitor.end(() => forceRollBack(runner));
-    monitor.allowRelease();
+    monitor.phase = 'rollback';
+    if (!running.isIdle) await running.waitUntilIdle();
+    if (removeGuard) await removeGuard();
+    if (postgres?.lastQuery) await Promise.allSettled([postgres.lastQuery]);
+    // A subscriber may have begun another transaction after the commit.
+    if (!hasSucceeded || runner.isTransactionActive) await rollBackAll(monitor);
     await close();
   }
+}
+
+async function rollBackAll(monitor: QueryMonitor): Promise<void> {
+  const { runner } = monitor;
+  // If a subscriber prevents a nested transaction from starting, TypeORM forgets the outer one.
+  const isForgotten = !monitor.outcome && !runner.isTransactionActive;
+  await monitor.end(() => rollBack(runner));
+  // A rollback subscriber may have left a transaction running too.
+  await monitor.running.waitUntilIdle();
+  if ((isForgotten || runner.isTransactionActive) && !runner.isReleased) await monitor.end(() => forceRollBack(runner));
 }
 
 /** Rolls back and ignores failures, so that the caller can report the error that caused the rollback. */

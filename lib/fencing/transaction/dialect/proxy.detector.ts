@@ -3,7 +3,7 @@
 import { getFields, getFirstRow } from '../../check/result-rows.js';
 import type { Methods } from '../client/transaction-client.js';
 
-const UNKNOWN_SETTING = '42704';
+const directPools = new WeakMap<object, boolean>();
 
 /**
  * Whether the connection ends at a proxy that reads statements, which gives out connection IDs of its own. Such a proxy may
@@ -17,24 +17,20 @@ export function isBehindMysqlProxy(connection: unknown, serverId: unknown): bool
 }
 
 /**
- * Pgpool-II sends a message with several statements only to the primary. A later SAVEPOINT then fails on a standby, which
- * ends the session.
+ * Whether the server sees the connection's own port, which rules out a proxy. Pgpool-II sends a message with several
+ * statements only to the primary. A later SAVEPOINT then fails on a standby, which ends the session.
  *
- * @param client The driver's connection, in an open transaction.
+ * @param pool The server is asked once for each.
+ * @param client The driver's connection, before BEGIN.
  */
-export async function isBehindPgpool(client: unknown): Promise<boolean> {
-  const query = (sql: string): Promise<unknown> => (client as Methods<'query'>).query(sql);
-  const { localPort } = getFields(getFields(getFields(client)['connection'])['stream']);
+export function isDirectPostgres(pool: object, client: object): boolean | Promise<boolean> {
   const ask = async (): Promise<boolean> => {
-    // Without Pgpool-II, the second statement leaves an error in the server's log, so a direct connection omits it.
-    if (getFirstRow(await query('SELECT inet_client_port() AS port'))['port'] === localPort) return false;
-    await query('SHOW pool_version');
-    return true;
+    const { localPort = NaN } = getFields(getFields(getFields(client)['connection'])['stream']);
+    const [reply] = await Promise.allSettled([(client as Methods<'query'>).query('SELECT inet_client_port() AS port')]);
+    // After an error, a separate BEGIN is the safe choice. It also reports a broken connection.
+    const isDirect = reply.status === 'fulfilled' && getFirstRow(reply.value)['port'] === localPort;
+    directPools.set(pool, isDirect);
+    return isDirect;
   };
-  await query('SAVEPOINT nestjs_locked');
-  // After any other error, a separate BEGIN is the safe choice.
-  const isPgpool = await ask().catch((error: unknown) => getFields(error)['code'] !== UNKNOWN_SETTING);
-  await query('ROLLBACK TO SAVEPOINT nestjs_locked');
-  await query('RELEASE SAVEPOINT nestjs_locked');
-  return isPgpool;
+  return directPools.get(pool) ?? ask();
 }

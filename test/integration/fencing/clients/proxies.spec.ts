@@ -58,11 +58,11 @@ describe('BEGIN on PostgreSQL', () => {
 
   afterEach(() => proxy.stop());
 
-  it("shares the check's message behind PgBouncer, except in TypeORM's first transaction", async () => {
+  it('stays separate behind PgBouncer', async () => {
     const { port } = new URL(bank.url);
     proxy = await startPgBouncer({ host: '127.0.0.1', port: Number(port), url: bank.url });
     expect([await listSharedBegins(proxy.url), await bank.balances()]).toEqual([
-      [true, true, false, true],
+      [false, false, false, false],
       [96, 100, 100],
     ]);
   }, 300_000);

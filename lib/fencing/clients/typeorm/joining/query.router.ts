@@ -2,15 +2,16 @@
 // wraps that method on each DataSource that has fenced transactions. For the caller that owns a transaction, it returns a
 // joined runner, or a runner of the pool that warns about writes. Other callers pay for one lookup of the async context.
 
-import type { DataSource, QueryRunner } from 'typeorm';
+import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { getInheritedScopes, isInsideReentrantCall, listLeases } from '../../../../core/lease/current-lease.js';
 import { getCaller } from '../../../../core/util/current-caller.js';
 import { warnOnce } from '../../../../core/util/warn.js';
 import { warnAtCallSite } from '../../../check/warn-at-call-site.js';
-import type { Method } from '../../../../core/util/intercept.js';
+import { intercept } from '../../../../core/util/intercept.js';
 import { findTransactionScope } from '../current-transaction.js';
 import { writesQueryCache } from '../query-cache.js';
 import { isWrite } from '../../../transaction/statements/is-write.js';
+import { JoinedRunner } from './joined.runner.js';
 import type { JoinedTransaction } from './joined.transaction.js';
 
 const BYPASS =
@@ -25,7 +26,7 @@ const AFTER_ROLLBACK =
 
 /** By the scope of their transaction. */
 const routers = new WeakMap<object, QueryRouter>();
-const wrappers = new WeakSet<object>();
+const SAVE_METHODS = ['save', 'remove', 'softRemove', 'recover'];
 
 /** Decides where the queries of one fenced transaction's callback run, including those of the tasks that it starts. */
 export class QueryRouter {
@@ -49,8 +50,11 @@ export class QueryRouter {
     QueryRouter.#install(this.dataSource, joined !== undefined);
     this.#joined = joined;
     try {
-      return await (joined ? joined.run(work) : work());
+      const result = await work();
+      joined?.stack.assertComplete();
+      return result;
     } finally {
+      joined?.stack.end();
       this.#joined = undefined;
       this.#phase = joined ? 'ending' : 'silent';
     }
@@ -96,37 +100,33 @@ export class QueryRouter {
   }
 
   static #install(dataSource: DataSource, joins: boolean): void {
-    wrapOnce(dataSource, 'createQueryRunner', (_, create) => {
+    intercept(dataSource, 'createQueryRunner', (args, create) => {
       const router = QueryRouter.#find(dataSource);
-      if (!router) return create();
-      return router.#getJoined()?.createRunner() ?? QueryRouter.#watch(dataSource, create() as QueryRunner);
+      if (!router) return create(...args);
+      return router.#getJoined()?.createRunner() ?? QueryRouter.#watch(dataSource, create(...args) as QueryRunner);
     });
     if (!joins) return;
     // `DataSource.transaction()` calls this method.
-    wrapOnce(dataSource.manager, 'transaction', (args, proceed) => {
+    intercept(dataSource.manager, 'transaction', (args, proceed) => {
       const router = QueryRouter.#find(dataSource);
-      return (router && router.#getJoined()?.runNested(args)) ?? proceed();
+      return (router && router.#getJoined()?.runNested(args)) ?? proceed(...args);
     });
+    for (const name of SAVE_METHODS) {
+      intercept(Object.getPrototypeOf(dataSource.manager) as object, name, (args, save, manager) => {
+        const runner = (manager as EntityManager).queryRunner;
+        return runner && JoinedRunner.is(runner) ? JoinedRunner.runSave(runner, () => save(...args)) : save(...args);
+      });
+    }
   }
 
   /** Looks for the router on each query, because on SQLite all callers share one runner. */
   static #watch(dataSource: DataSource, runner: QueryRunner): QueryRunner {
-    wrapOnce(runner, 'query', ([sql], send) => {
+    intercept(runner, 'query', (args, send) => {
+      const [sql] = args;
       const router = QueryRouter.#find(dataSource);
       if (router && isWrite(String(sql)) && !writesQueryCache(String(sql), dataSource)) router.#reportWrite();
-      return send();
+      return send(...args);
     });
     return runner;
   }
-}
-
-/** Wraps the method again only if it has been replaced since, for example by a test's spy. */
-function wrapOnce(target: object, name: string, handle: (args: unknown[], proceed: () => unknown) => unknown): void {
-  const method = Reflect.get(target, name) as Method;
-  if (wrappers.has(method)) return;
-  const wrapper = new Proxy(method, {
-    apply: (_, self, args: unknown[]) => handle(args, () => Reflect.apply(method, self, args)),
-  });
-  wrappers.add(wrapper);
-  Object.assign(target, { [name]: wrapper });
 }

@@ -7,17 +7,22 @@ import type { Readable } from 'node:stream';
 import type { QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../../../core/contract/errors.js';
 import { ContextSlot } from '../../../../core/util/context-slot.js';
+import { intercept, type Method } from '../../../../core/util/intercept.js';
+import type { PendingWork } from '../../../../core/util/pending-work.js';
 import { createLateQueryError } from '../../../transaction/transaction.errors.js';
-import { endsMysqlTransaction } from '../deadlock.guard.js';
 
 /** Refers to no runner, because a timer can keep it for long. */
 interface Savepoint {
   readonly name: string;
+  /** Whether the application has not asked for it. It is then given up if another runner needs the connection. */
+  readonly isOptional: boolean;
   state: 'open' | 'ending' | 'released' | 'rolled back';
 }
 
 /** The savepoints whose callbacks enclose the current async context. */
 const entered = new ContextSlot<readonly Savepoint[]>();
+/** The savepoint whose RELEASE or ROLLBACK the current async context is sending. This includes query subscribers. */
+const ending = new ContextSlot<Savepoint>();
 
 const OVERLAP =
   'A nested transaction overlapped with another one, or with a query from outside it. With `joinRepositories`, they share ' +
@@ -33,35 +38,53 @@ export class SavepointStack {
   /** Whether the callback of the fenced transaction has ended. From then on, the QueryMonitor alone decides. */
   hasEnded = false;
   readonly #open: { readonly savepoint: Savepoint; readonly owner: QueryRunner }[] = [];
-  readonly #begun = new WeakSet<Savepoint>();
-  readonly #running = new Set<Promise<unknown>>();
+  #begun: WeakSet<Savepoint> | undefined;
   #stream: Readable | 'opening' | undefined;
   #failure: { readonly error: unknown } | undefined;
 
-  constructor(private readonly send: (sql: string) => Promise<unknown>) {}
+  constructor(
+    private readonly running: PendingWork,
+    private readonly send: (runner: QueryRunner, sql: string) => Promise<unknown>,
+  ) {}
 
-  async query<T>(runner: QueryRunner, send: () => Promise<T>): Promise<T> {
-    this.#admit(runner);
-    return await this.#track(send());
+  /** @throws unless the runner may use the connection now */
+  admit(runner: QueryRunner): void {
+    if (this.hasEnded) return;
+    this.#assertUsable();
+    const top = this.#open.at(-1);
+    if (top?.savepoint.state === 'ending' && top.savepoint === ending.getStore()) return;
+    const context = entered.getStore()?.filter((savepoint) => this.#begun?.has(savepoint)) ?? [];
+    // A slower branch of a rejected `Promise.all()` must not write into the outer transaction.
+    if (context.some(({ state }) => state === 'ending' || state === 'rolled back')) throw createLateQueryError();
+    if (!top) return;
+    if (top.owner === runner || context.includes(top.savepoint)) {
+      if (top.savepoint.state !== 'open') throw createLateQueryError();
+    } else if (top.savepoint.isOptional && top.savepoint.state === 'open') {
+      this.#open.pop();
+      this.admit(runner);
+    } else this.fail(OVERLAP);
   }
 
-  stream<T extends Readable>(runner: QueryRunner, open: () => Promise<T>): Promise<T> {
-    return this.query(runner, async () => {
-      this.#stream = 'opening';
-      let stream: T | undefined;
-      try {
-        // A query that has not reached the connection yet would wait for the stream's reader.
-        await Promise.allSettled(this.#running);
-        if (this.#failure) throw this.#failure.error;
-        stream = await open();
-        // Listeners would run in the async context of the socket, and their queries would use the pool.
-        stream.emit = AsyncResource.bind(stream.emit.bind(stream));
-        return stream;
-      } finally {
-        this.#stream = stream;
-        if (this.#failure) stream?.destroy();
-      }
-    });
+  async stream(runner: QueryRunner, open: () => Promise<Readable>): Promise<Readable> {
+    this.admit(runner);
+    this.#stream = 'opening';
+    let stream: Readable | undefined;
+    try {
+      // A query that has not reached the connection yet would wait for the stream's reader.
+      await this.running.waitUntilIdle();
+      if (this.#failure) throw this.#failure.error;
+      stream = await open();
+      // Listeners would run in the async context of the socket, and their queries would use the pool.
+      const emitInContext = AsyncResource.bind((args: unknown[], emit: Method) => {
+        if ((args[0] === 'end' || args[0] === 'error') && this.#stream === stream) this.#stream = undefined;
+        return emit(...args);
+      });
+      intercept(stream, 'emit', emitInContext);
+      return stream;
+    } finally {
+      this.#stream = stream;
+      if (this.#failure && stream) discard(stream);
+    }
   }
 
   hasSavepoint(runner: QueryRunner): boolean {
@@ -69,15 +92,18 @@ export class SavepointStack {
   }
 
   /** @param parent The runner on which the application has started the transaction. */
-  async begin(owner: QueryRunner, parent: QueryRunner): Promise<void> {
+  async begin(owner: QueryRunner, parent: QueryRunner, { isOptional = false } = {}): Promise<void> {
     if (this.hasEnded) throw createLateQueryError();
-    this.#admit(this.hasSavepoint(owner) ? owner : parent);
+    this.admit(this.hasSavepoint(owner) ? owner : parent);
     // A running query may not have reached the connection yet.
-    if (this.#running.size > 0) this.fail(OVERLAP);
-    const savepoint: Savepoint = { name: `nestjs_locked_${this.#open.length + 1}`, state: 'open' };
+    if (!this.running.isIdle) {
+      if (isOptional) return;
+      this.fail(OVERLAP);
+    }
+    const savepoint: Savepoint = { name: `nestjs_locked_${this.#open.length + 1}`, isOptional, state: 'open' };
     this.#open.push({ savepoint, owner });
-    this.#begun.add(savepoint);
-    await this.#track(this.send(`SAVEPOINT ${savepoint.name}`)).catch((error: unknown) => this.#abort(error));
+    (this.#begun ??= new WeakSet()).add(savepoint);
+    await this.send(owner, `SAVEPOINT ${savepoint.name}`).catch((error: unknown) => this.#abort(error));
   }
 
   /** Runs `work` inside the savepoint that `runner` has begun, so that it may use any runner. */
@@ -94,10 +120,16 @@ export class SavepointStack {
     const top = this.#open.at(-1);
     if (top?.owner !== runner || top.savepoint.state !== 'open') this.fail(OPEN_SAVEPOINT);
     const { savepoint } = top;
+    const sql = `${outcome === 'released' ? 'RELEASE' : 'ROLLBACK TO'} SAVEPOINT ${savepoint.name}`;
+    if (savepoint.isOptional && outcome === 'released') {
+      this.#open.pop();
+      await this.send(runner, sql);
+      return;
+    }
     savepoint.state = 'ending';
-    await Promise.allSettled(this.#running);
+    await this.running.waitUntilIdle();
     try {
-      await this.send(`${outcome === 'released' ? 'RELEASE' : 'ROLLBACK TO'} SAVEPOINT ${savepoint.name}`);
+      await ending.run(savepoint, this.send, runner, sql);
     } catch (error) {
       // TypeORM ignores a failed rollback, and the writes would commit.
       if (outcome === 'rolled back') this.#abort(error);
@@ -119,7 +151,7 @@ export class SavepointStack {
     for (const { savepoint } of this.#open) savepoint.state = 'rolled back';
     // ROLLBACK would wait for its reader. A stream that is still opening is destroyed because of the failure.
     if (this.#stream === 'opening') this.#failure ??= { error: new LockUsageError(OPEN_STREAM) };
-    else this.#stream?.destroy();
+    else if (this.#stream) discard(this.#stream);
   }
 
   /** Fails the whole transaction, even if the application catches the error. */
@@ -127,39 +159,27 @@ export class SavepointStack {
     return this.#abort(new LockUsageError(message));
   }
 
-  #abort(error: unknown): never {
-    this.#failure ??= { error };
-    throw this.#failure.error;
+  /** @returns the first error after which the transaction must not commit */
+  recordFailure(error: unknown): unknown {
+    return (this.#failure ??= { error }).error;
   }
 
-  #admit(runner: QueryRunner): void {
-    if (this.hasEnded) return;
-    this.#assertUsable();
-    const context = (entered.getStore() ?? []).filter((savepoint) => this.#begun.has(savepoint));
-    // A slower branch of a rejected `Promise.all()` must not write into the outer transaction.
-    if (context.some(({ state }) => state === 'ending' || state === 'rolled back')) throw createLateQueryError();
-    const top = this.#open.at(-1);
-    if (!top) return;
-    if (top.owner !== runner && !context.includes(top.savepoint)) this.fail(OVERLAP);
-    if (top.savepoint.state !== 'open') throw createLateQueryError();
+  #abort(error: unknown): never {
+    throw this.recordFailure(error);
   }
 
   #assertUsable(): void {
     if (this.#failure) throw this.#failure.error;
-    const stream = this.#stream;
-    if (stream === 'opening' || (stream && !stream.readableEnded && !stream.destroyed)) this.fail(OPEN_STREAM);
-  }
-
-  async #track<T>(query: Promise<T>): Promise<T> {
-    this.#running.add(query);
-    try {
-      return await query;
-    } catch (error) {
-      // The savepoints are gone too, and that error would hide this one.
-      if (endsMysqlTransaction(error)) this.#failure ??= { error };
-      throw error;
-    } finally {
-      this.#running.delete(query);
-    }
+    if (this.#stream === 'opening' || this.#stream?.destroyed === false) this.fail(OPEN_STREAM);
   }
 }
+
+function discard(stream: Readable): void {
+  // A destroyed stream of the old `mysql` driver throws at its next row, and pauses the connection for ever.
+  const isLegacy = !Reflect.has(stream, 'readableEnded');
+  if (!isLegacy) stream.destroy();
+  else stream.unpipe().removeAllListeners('data').on('error', ignore).resume();
+}
+
+/** The transaction has already failed with another error. */
+const ignore = (): void => undefined;
