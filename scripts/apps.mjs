@@ -8,6 +8,7 @@ import pMap from 'p-map';
 import { Application, createRepository } from './apps/application.mjs';
 import { APPLICATIONS } from './apps/applications.mjs';
 import { buildForTests } from './support/build.mjs';
+import { parsePackOutput } from './support/pack-output.mjs';
 import { npm } from './support/run.mjs';
 import { main, ROOT, ScriptError } from './support/script.mjs';
 import { stage } from './support/stage.mjs';
@@ -32,7 +33,7 @@ async function createSources(folder) {
   mkdirSync(repository);
   await copyWorkingTree(repository);
   await createRepository(repository);
-  return { tarball: join(folder, JSON.parse(output)[0].filename), git: `git+${pathToFileURL(repository)}` };
+  return { tarball: join(folder, parsePackOutput(output).filename), git: `git+${pathToFileURL(repository)}` };
 }
 
 function createCheck(name, folder, sources, redis) {

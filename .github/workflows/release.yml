@@ -27,7 +27,7 @@ jobs:
       # npm accepts provenance only if the package names the repository that built it.
       - run: npm pkg set repository.type=git "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
       - run: npm pack
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: release
           path: |
@@ -49,7 +49,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - uses: ./.github/actions/test-servers
+      - uses: ./.github/actions/test-container
       - run: npm run apps
 
   # The jobs that may publish run no code from the repository or its dependencies.
@@ -64,16 +64,18 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 24
-      - name: Use the token for npm's default registry
-        run: |
-          registry=$(npm config get registry)
-          echo "${registry#https:}:_authToken=\${NODE_AUTH_TOKEN}" >> ~/.npmrc
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v8
         with:
           name: release
-      - run: npm publish ./nestjs-locked-*.tgz --provenance --access public
-        env:
-          NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
+      # Trusted publishing needs npm 11.5.1 or newer, which Node 24 includes.
+      - name: Publish, unless this tarball was published by hand
+        run: |
+          integrity="sha512-$(openssl dgst -sha512 -binary ./nestjs-locked-*.tgz | base64 -w0)"
+          if [ "$(npm view "nestjs-locked@${GITHUB_REF_NAME#v}" dist.integrity)" = "$integrity" ]; then
+            echo "This tarball is already on npm."
+          else
+            npm publish ./nestjs-locked-*.tgz --provenance --access public
+          fi
 
   github:
     needs: npm
@@ -82,7 +84,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v8
         with:
           name: release
       - run: gh release create "$GITHUB_REF_NAME" ./nestjs-locked-*.tgz --verify-tag --notes-file notes.md

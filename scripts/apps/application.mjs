@@ -1,4 +1,4 @@
-import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { capture, npm } from '../support/run.mjs';
 import { ROOT, ScriptError } from '../support/script.mjs';
@@ -62,10 +62,11 @@ export class Application {
 
   /** @param source where to install this package from: a tarball, or the URL of a git repository */
   async install(source) {
-    const { manager = 'npm', packages = [], redis } = this.#recipe;
+    const { manager = 'npm', packages = [], redis, fromGit } = this.#recipe;
     const drivers = redis ? ['ioredis'] : ['libsql'];
     const names = packages.map((specifier) => specifier.replace(/(?<=.)@.*/, ''));
     const specifiers = [source, ...drivers.filter((name) => !names.includes(name)), ...packages];
+    if (fromGit) appendFileSync(join(this.#folder, '.npmrc'), 'allow-git=root\n');
     if (manager === 'pnpm') await this.#npm('exec', '--yes', '--package=pnpm@10', '--', 'pnpm', 'add', ...specifiers);
     else await this.#npm('install', ...specifiers, ...QUIET);
   }

@@ -1,6 +1,7 @@
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { parsePackOutput } from '../../scripts/support/pack-output.mjs';
 import { npm } from '../../scripts/support/run.mjs';
 import { prepareOnce } from '../support/servers/prepared-data.js';
 
@@ -22,7 +23,7 @@ export async function pack(): Promise<Packed> {
   await prepareOnce('npm pack', packed, async () => {
     await mkdir(packed);
     const output = await runNpm('.', 'pack', '--json', '--ignore-scripts', '--pack-destination', packed);
-    const [{ files }] = JSON.parse(output) as [{ files: { path: string }[] }];
+    const { files } = parsePackOutput(output);
     await writeFile(join(packed, CONTENTS_FILE), JSON.stringify(files.map(({ path }) => path).sort()));
   });
   const [tarball = ''] = (await readdir(packed)).filter((file) => file !== CONTENTS_FILE);
