@@ -1,16 +1,19 @@
 #!/bin/sh
 # Installs Debian packages that tests need, without starting their services on default ports.
 # Exits with 3 if it cannot install: not root, no apt-get or flock, or disabled by LOCKED_NO_APT=1.
+# Without arguments, it only checks that.
 set -eu
 [ "${LOCKED_NO_APT:-}" != 1 ] && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null && command -v flock >/dev/null || exit 3
+[ $# -gt 0 ] || exit 0
 
-# Specs run in parallel, but only one apt-get can run at a time.
+# Test runs may overlap, but only one apt-get can run at a time.
 exec 9>/var/lock/nestjs-locked-apt
 flock 9
 
 policy=/usr/sbin/policy-rc.d
 if [ ! -e "$policy" ]; then
   trap 'rm -f "$policy"' EXIT
+  trap 'exit 130' INT TERM
   printf '#!/bin/sh\nexit 101\n' >"$policy"
   chmod 755 "$policy"
 fi

@@ -1,9 +1,11 @@
-// `npm test`, `test:slow` (--slow), `test:faults` (--faults) and `test:all` (--all). CONTRIBUTING.md describes each one.
-// newest.mjs runs this script with --newest in its copy.
+// `npm test`, `test:slow` (--slow), `test:faults` (--faults), `test:extras` (--extras) and `test:all` (--all).
+// CONTRIBUTING.md describes each one. newest.mjs runs this script with --newest in its copy.
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import pMap from 'p-map';
+import { provide } from './requirements/provide.mjs';
+import { findRequirements } from './requirements/rules.mjs';
 import { buildForTests } from './support/build.mjs';
 import { installBetterSqlite3 } from './support/install.mjs';
 import { withInstallLock } from './support/install-lock.mjs';
@@ -11,7 +13,7 @@ import { runOnNode } from './support/other-node.mjs';
 import { capture, run } from './support/run.mjs';
 import { main, ROOT, ScriptError } from './support/script.mjs';
 import { seconds, stage, stageDurations } from './support/stage.mjs';
-import { ENVIRONMENTS } from './support/suites.mjs';
+import { ENVIRONMENTS, ONLY_PRISMA } from './support/suites.mjs';
 import { readTestOptions, selectStages } from './support/test-options.mjs';
 import { failure, evaluateRun, verdict } from './support/verdict.mjs';
 
@@ -35,6 +37,15 @@ async function runJest(args, env) {
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
+}
+
+/** Installs what the specs of all stages need, so that a missing program stops the command before its first stage. */
+async function installRequirements(jestRuns, env) {
+  const list = async ({ args }) => JSON.parse(await capture('jest', [...args, '--listTests', '--json']));
+  const specs = await pMap(jestRuns, list, { concurrency: 2 });
+  const requirements = findRequirements(specs.flat(), { ...process.env, ...env });
+  await provide(requirements);
+  return `(${requirements.map(({ name }) => name).join(', ') || 'none'})`;
 }
 
 async function runMutants() {
@@ -66,6 +77,7 @@ async function runStages(stages, { suite, jestArgs, filtersByName }) {
   const has = (wanted) => stages.some(({ name }) => name === wanted);
   const jestRuns = stages.filter(({ args }) => args);
 
+  if (jestRuns.length > 0) await stage('requirements', () => installRequirements(jestRuns, env));
   // For specs that the user selects, Jest's global setup decides whether to build.
   if (has('checks') || (jestRuns.length > 0 && jestArgs.length === 0)) {
     if (!(await attempt('build', async () => ((await buildForTests()) ? '' : '(up to date)')))) return outcomes;
@@ -84,7 +96,7 @@ async function runStages(stages, { suite, jestArgs, filtersByName }) {
     await stage(name, async () => {
       jest = await runJest(args, env);
       if (jest.results) printSlowest(jest.results);
-      outcomes.push(evaluateRun(jest, { filtersByName }));
+      outcomes.push(evaluateRun(jest, { filtersByName: filtersByName || args.includes(ONLY_PRISMA) }));
       if (outcomes.at(-1).problems.length > 0) throw new ScriptError('Specs failed.');
     }).catch((error) => {
       if (!jest) throw error;

@@ -32,5 +32,23 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - uses: ./.github/actions/test-servers
+      - uses: ./.github/actions/test-container
       - run: npm run ${{ matrix.script }}
+
+  extras:
+    name: ${{ matrix.stage }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [prisma, prisma-rounds, mongodb, mysql, cassandra, kafka]
+    container:
+      image: node:24-bookworm
+      options: --init --shm-size=6g
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/test-container
+      - run: npm run test:extras -- --stage ${{ matrix.stage }}

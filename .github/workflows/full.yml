@@ -18,7 +18,7 @@ jobs:
       fail-fast: false
       matrix:
         node: [20, 22, 24, 26]
-        stage: [fault-matrix, harness, samples, transactions, compatibility, faults, specs]
+        stage: [fault-matrix, harness, samples, transactions, compatibility, faults, specs, timing]
         # The results of these do not depend on the version of Node.
         include:
           - { node: 24, stage: checks }
@@ -30,7 +30,5 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - uses: ./.github/actions/test-servers
-        with:
-          extra-packages: chromium maven
+      - uses: ./.github/actions/test-container
       - run: npm run test:all -- --stage ${{ matrix.stage }}

@@ -24,7 +24,5 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - uses: ./.github/actions/test-servers
-        with:
-          extra-packages: maven
+      - uses: ./.github/actions/test-container
       - run: npm run test:newest -- --stage ${{ matrix.stage }}

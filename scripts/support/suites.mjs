@@ -34,12 +34,14 @@ const TOO_SLOW = [
 ];
 /** The specs of `test:slow` that mostly install packages or start whole applications. */
 const PACKAGE = ['test/package/', 'test/e2e/', 'test/integration/security/', 'test/integration/scripts/'];
-/** Specs that only `test:all` runs. */
+const PRISMA = 'test/integration/fencing/prisma/';
+/** Specs that `npm test`, `test:slow` and `test:faults` omit. `test:extras` runs most of them. */
 export const ONLY_IN_ALL = [
   'old-drivers.spec.ts', // Installs old versions of all drivers.
   'mysql-8.spec.ts', // Installs MySQL, which Debian does not package.
   '[^/]+[.]mongodb.spec.ts', // Installs MongoDB, which Debian does not package.
   '[^/]+[.]tools.spec.ts', // Installs the database clients in tools/.
+  PRISMA, // Installs Prisma.
   'kafka.spec.ts', // Downloads Kafka with Maven.
   'frozen-process.spec.ts', // Freezes a real process for seconds. A unit test covers it with a fake clock.
   'dashboard-page.spec.ts', // Installs Chromium.
@@ -101,6 +103,23 @@ const FULL_STAGES = {
   specs: { paths: ['test/'] },
 };
 
+/** Selects Prisma's tests in the specs that test every client. */
+export const ONLY_PRISMA = '--testNamePattern=Prisma';
+
+/** The quick rounds of what needs a large download. Some specs of MongoDB and Cassandra keep every core busy. */
+const EXTRA_STAGES = {
+  prisma: [within(PRISMA), within('prisma*.tools.spec.ts'), except(TIMING)],
+  'prisma-rounds': [
+    within('test/faults/fencing/accounting/accounting.spec.ts'),
+    within('test/faults/fencing/differential/differential.spec.ts'),
+    ONLY_PRISMA,
+  ],
+  mongodb: [within('*.mongodb.spec.ts'), '--maxWorkers=1'],
+  mysql: [within('mysql-8.spec.ts')],
+  cassandra: [within('*.cassandra.spec.ts'), '--maxWorkers=1'],
+  kafka: [within('kafka.spec.ts')],
+};
+
 /** The Jest runs of each command: stage name and arguments. */
 export const SUITES = {
   default: divide({ specs: { paths: QUICK } }, [TIMING, ...TOO_SLOW, ...ONLY_IN_ALL]),
@@ -112,6 +131,7 @@ export const SUITES = {
     ...divide({ faults: { paths: [FAULTS] } }, [TIMING, ...ONLY_IN_ALL]),
     timing: [...TIMING_STAGE, except(...ONLY_IN_ALL)],
   },
+  extras: EXTRA_STAGES,
   all: { ...divide(FULL_STAGES, [TIMING]), timing: TIMING_STAGE },
   newest: divide(
     {
@@ -128,6 +148,7 @@ export const SUITES = {
 
 /** The environment of each command's specs. Only a full run includes every client and transport. */
 export const ENVIRONMENTS = {
+  extras: { LOCKED_WITH_PRISMA: '1' },
   all: { LOCKED_ALL_ROUNDS: '1' },
   newest: { LOCKED_ALL_ROUNDS: '1', ACCOUNTING_SEEDS: '1', DIFFERENTIAL_SEEDS: '2' },
 };

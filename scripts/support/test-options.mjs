@@ -2,7 +2,7 @@ import { ScriptError } from './script.mjs';
 import { listStages, SCOPES, SUITES } from './suites.mjs';
 
 const USAGE = 'npm test [-- [--node <major version>] [--stage <name>] [<spec file or folder> …] [<Jest option> …]]';
-const SUITE_FLAGS = ['--slow', '--faults', '--all', '--newest'];
+const SUITE_FLAGS = ['--slow', '--faults', '--extras', '--all', '--newest'];
 
 const setsWorkers = (arg) => /^(-w|-i|--maxWorkers|--runInBand)\b/.test(arg);
 const usageError = (message) => new ScriptError(`${message}\n${USAGE}`, 2);

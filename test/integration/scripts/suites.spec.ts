@@ -19,10 +19,15 @@ describe('the stages of the test commands', () => {
     expect(await listSpecs(Object.values(SUITES.all))).toEqual(await listSpecs([[]]));
   }, 120_000);
 
-  it('run every spec exactly once in .ci/run, except those that only test:all runs', async () => {
+  it('run every spec exactly once in npm test, test:slow and test:faults, except those in ONLY_IN_ALL', async () => {
     const runs = [SUITES.default, SUITES.slow, SUITES.faults].flatMap((suite) => Object.values(suite));
     const onlyInAll = ONLY_IN_ALL.map((pattern) => `/${pattern}`);
     expect(await listSpecs([...runs, onlyInAll])).toEqual(await listSpecs([[]]));
+  }, 120_000);
+
+  it('run some specs in each stage of test:extras, and none twice', async () => {
+    const specs = await listSpecs(Object.values(SUITES.extras));
+    expect(specs).toEqual([...new Set(specs)]);
   }, 120_000);
 
   it('name only files and folders that exist', () => {
@@ -32,6 +37,7 @@ describe('the stages of the test commands', () => {
   });
 
   it.each([
+    ['ci.yml', 'extras'],
     ['full.yml', 'all'],
     ['newest.yml', 'newest'],
   ])('each have a job in %s', (file, suite) => {

@@ -1,3 +1,4 @@
+import { PROGRAMS } from '../servers/debian-programs.mjs';
 import { findOrInstall } from '../servers/programs.js';
 import type { ProgramDefinition } from '../servers/server-definition.js';
 import { ServerProgram } from '../servers/server-program.js';
@@ -8,7 +9,7 @@ export interface Broker {
   stop(): Promise<void>;
 }
 
-/** Starts a program from a Debian package, which is installed first if that is possible. */
+/** Starts a program from a Debian package. */
 export async function startProgram(kind: ProgramDefinition): Promise<ServerProgram> {
   const program = await findOrInstall(kind, process.env);
   if (!program) throw new Error(`This test needs a program from: apt-get install ${kind.packages.join(' ')}`);
@@ -17,9 +18,7 @@ export async function startProgram(kind: ProgramDefinition): Promise<ServerProgr
 
 export async function startNats(): Promise<Broker> {
   const server = await startProgram({
-    program: 'nats-server',
-    packages: ['nats-server'],
-    folders: ['/usr/sbin'],
+    ...PROGRAMS.nats,
     ready: /Server is ready/,
     arguments: (port) => ['--addr', '127.0.0.1', '--port', String(port)],
   });
@@ -28,9 +27,7 @@ export async function startNats(): Promise<Broker> {
 
 export async function startMosquitto(): Promise<Broker> {
   const server = await startProgram({
-    program: 'mosquitto',
-    packages: ['mosquitto'],
-    folders: ['/usr/sbin'],
+    ...PROGRAMS.mosquitto,
     refusesRoot: true,
     ready: /running/,
     async prepare({ port, write }) {

@@ -1,24 +1,20 @@
 import { randomBytes } from 'node:crypto';
-import { existsSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
-import { execa } from 'execa';
+import { join } from 'node:path';
 import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
+import { PROGRAMS } from '../servers/debian-programs.mjs';
+import { download } from '../servers/downloads.mjs';
 import { JAVA_OPTIONS } from '../servers/java-options.js';
-import { findOrInstall } from '../servers/programs.js';
 import { type Broker, startProgram } from './broker.js';
-import { printNote } from '../print-note.js';
 
-const JARS = resolve('node_modules/.cache/kafka');
 const CONFIG = 'server.properties';
 
 /** Starts a single Kafka node in KRaft mode. Debian has no Kafka, so its JAR files come from Maven Central. */
 export async function startKafka(): Promise<Broker> {
-  await downloadJars();
+  const jars = await download('kafka');
   const [controllerPort = 0] = await freePorts(1);
-  const java = [...JAVA_OPTIONS, '-Xmx512m', '-cp', join(JARS, '*')];
+  const java = [...JAVA_OPTIONS, '-Xmx512m', '-cp', join(jars, '*')];
   const server = await startProgram({
-    program: 'java',
-    packages: ['default-jre-headless'],
+    ...PROGRAMS.java,
     ready: /Kafka Server started/,
     async prepare({ program, port, folder, write, run }) {
       const settings = {
@@ -45,15 +41,4 @@ export async function startKafka(): Promise<Broker> {
     arguments: () => [...java, 'kafka.Kafka', CONFIG],
   });
   return { url: `127.0.0.1:${server.port}`, stop: () => server.stop() };
-}
-
-async function downloadJars(): Promise<void> {
-  const stamp = join(JARS, 'complete');
-  if (existsSync(stamp)) return;
-  const maven = await findOrInstall({ program: 'mvn', packages: ['maven'] }, process.env);
-  if (!maven) throw new Error('This test needs Maven to download Kafka (Debian: apt-get install maven).');
-  printNote('Downloading Kafka with Maven …');
-  const pom = resolve('test/support/brokers/kafka.pom.xml');
-  await execa(maven, ['-q', '-B', '-f', pom, 'dependency:copy-dependencies', `-DoutputDirectory=${JARS}`]);
-  writeFileSync(stamp, '');
 }

@@ -1,15 +1,10 @@
-import { existsSync, writeFileSync } from 'node:fs';
-import { delimiter, join, resolve } from 'node:path';
-import { execa } from 'execa';
+import { delimiter, join } from 'node:path';
 import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
-import { locate } from '../servers/programs.js';
+import { PROGRAMS, RABBITMQ_SERVER } from '../servers/debian-programs.mjs';
+import { download, getDownloadFolder } from '../servers/downloads.mjs';
 import { type Broker, startProgram } from './broker.js';
-import { printNote } from '../print-note.js';
 
-const PACKAGES = ['rabbitmq-server'];
-/** The script on the PATH switches to the system's RabbitMQ account and data. */
-const SERVER = '/usr/lib/rabbitmq/bin/rabbitmq-server';
-const CONDA_FOLDER = resolve('node_modules/.cache/rabbitmq-4');
+const CONDA_FOLDER = getDownloadFolder('rabbitmq-4');
 
 /**
  * Starts RabbitMQ with its own Erlang port mapper. Erlang would otherwise leave one running on all interfaces.
@@ -18,11 +13,9 @@ const CONDA_FOLDER = resolve('node_modules/.cache/rabbitmq-4');
  */
 export async function startRabbitMq(source: 'debian' | 'conda-forge' = 'debian'): Promise<Broker> {
   const isConda = source === 'conda-forge';
-  if (isConda) await installFromConda();
+  if (isConda) await download('rabbitmq-4');
   const portMapper = await startProgram({
-    program: 'epmd',
-    packages: PACKAGES,
-    files: [SERVER],
+    ...PROGRAMS.rabbitmq,
     ready: /entering the main select/,
     arguments: (port) => ['-d', '-d', '-address', '127.0.0.1', '-port', String(port)],
   });
@@ -30,7 +23,7 @@ export async function startRabbitMq(source: 'debian' | 'conda-forge' = 'debian')
     const [distributionPort = 0] = await freePorts(1);
     const server = await startProgram({
       program: 'env',
-      packages: PACKAGES,
+      packages: PROGRAMS.rabbitmq.packages,
       ready: /Server startup complete/,
       async prepare({ port, write }) {
         await write('rabbitmq.conf', `listeners.tcp.default = 127.0.0.1:${port}\n`);
@@ -54,7 +47,7 @@ export async function startRabbitMq(source: 'debian' | 'conda-forge' = 'debian')
           // Makes the script replace itself with the Erlang VM, so that killing it stops the broker.
           RUNNING_UNDER_SYSTEMD: 'true',
         }).map(([name, value]) => `${name}=${value}`),
-        isConda ? join(CONDA_FOLDER, 'lib/rabbitmq/sbin/rabbitmq-server') : SERVER,
+        isConda ? join(CONDA_FOLDER, 'lib/rabbitmq/sbin/rabbitmq-server') : RABBITMQ_SERVER,
       ],
     });
     return { url: `amqp://127.0.0.1:${server.port}`, stop: () => server.stop().then(() => portMapper.stop()) };
@@ -62,14 +55,4 @@ export async function startRabbitMq(source: 'debian' | 'conda-forge' = 'debian')
     await portMapper.stop();
     throw error;
   }
-}
-
-async function installFromConda(): Promise<void> {
-  const stamp = join(CONDA_FOLDER, 'complete');
-  if (existsSync(stamp)) return;
-  const micromamba = locate('micromamba', process.env);
-  if (!micromamba) throw new Error('This test needs micromamba to install RabbitMQ 4.');
-  printNote('Installing RabbitMQ 4 with micromamba …');
-  await execa(micromamba, ['create', '-y', '-q', '-p', CONDA_FOLDER, '-c', 'conda-forge', 'rabbitmq-server=4.2']);
-  writeFileSync(stamp, '');
 }

@@ -2,7 +2,10 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { provide } from '../../../scripts/requirements/provide.mjs';
+import { findRequirements } from '../../../scripts/requirements/rules.mjs';
 import { buildForTests } from '../../../scripts/support/build.mjs';
+import { ScriptError } from '../../../scripts/support/script.mjs';
 import { needsBuild } from './needs-build.mjs';
 import { selectedSpecs } from './sequencer.mjs';
 
@@ -12,12 +15,30 @@ import { selectedSpecs } from './sequencer.mjs';
  */
 const NODE_FLAGS = ['--experimental-vm-modules', '--disable-warning=ExperimentalWarning', '--max-semi-space-size=64'];
 
+/** A Jest run that a test starts must not install anything, because the clock of that test is running. */
+const IS_NESTED = process.env.LOCKED_PLANNED !== undefined;
+
 export default async function globalSetup(config) {
   enableEsModules(config);
   sharePreparedData();
-  if (process.env.LOCKED_SKIP_BUILD) return;
   // With another sequencer, the selection is unknown.
+  if (selectedSpecs && !IS_NESTED) await installRequirements();
+  if (process.env.LOCKED_SKIP_BUILD) return;
   if (!selectedSpecs || needsBuild(selectedSpecs)) await buildForTests();
+}
+
+async function installRequirements() {
+  // In watch mode, this is the plan of the previous run.
+  delete process.env.LOCKED_PLANNED;
+  try {
+    const planned = await provide(findRequirements(selectedSpecs, process.env));
+    process.env.LOCKED_PLANNED = planned.join(',');
+  } catch (error) {
+    if (!(error instanceof ScriptError)) throw error;
+    // Jest would add a stack trace to the message.
+    console.error(error.message);
+    process.exit(error.exitCode);
+  }
 }
 
 function enableEsModules({ runInBand, detectOpenHandles }) {

@@ -1,14 +1,13 @@
-import { execFile } from 'node:child_process';
-import { existsSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
-import { promisify } from 'node:util';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
+import { PROGRAMS } from './debian-programs.mjs';
+import { download, getDownloadFolder, isDownloaded } from './downloads.mjs';
 import { JAVA_OPTIONS } from './java-options.js';
 import { findOrInstall } from './programs.js';
 import type { PrepareContext, ServerDefinition } from './server-definition.js';
-import { printNote } from '../print-note.js';
 
-const JARS = resolve('node_modules/.cache/cassandra');
+const JARS = getDownloadFolder('cassandra');
 const CONFIG = 'cassandra.yaml';
 const LOG_CONFIG = 'logback.xml';
 
@@ -76,8 +75,7 @@ export interface NodeOptions {
 export function createCassandraDefinition(options: NodeOptions = {}): ServerDefinition {
   return {
     variable: 'LOCKED_CASSANDRA_URL',
-    program: 'java',
-    packages: ['default-jre-headless'],
+    ...PROGRAMS.java,
     containerPort: 9042,
     ready: /Startup complete/,
     prepare: (context) => prepare(context, options),
@@ -125,23 +123,6 @@ async function singleNode(clientPort: number): Promise<ClusterMember> {
 }
 
 export async function downloadJars(): Promise<void> {
-  const stamp = join(JARS, 'complete');
-  if (existsSync(stamp)) return;
-  const maven = await findOrInstall({ program: 'mvn', packages: ['maven'] }, process.env);
-  if (!maven)
-    throw new Error(
-      'This test needs Maven to download Cassandra (Debian: apt-get install maven). Tests that do not kill or ' +
-        'reconfigure the server can use the one in LOCKED_CASSANDRA_URL instead.',
-    );
-  printNote('Downloading Cassandra with Maven …');
-  const pom = resolve('test/support/servers/cassandra.pom.xml');
-  await promisify(execFile)(maven, [
-    '-q',
-    '-B',
-    '-f',
-    pom,
-    'dependency:copy-dependencies',
-    `-DoutputDirectory=${JARS}`,
-  ]);
-  writeFileSync(stamp, '');
+  if (!isDownloaded('cassandra')) await findOrInstall(PROGRAMS.maven, process.env);
+  await download('cassandra');
 }

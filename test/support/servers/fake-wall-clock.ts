@@ -1,11 +1,6 @@
 import { writeFileSync } from 'node:fs';
+import { LIBC, LIBFAKETIME, PROGRAMS } from './debian-programs.mjs';
 import { findOrInstall } from './programs.js';
-
-const TRIPLETS: Partial<Record<NodeJS.Architecture, string>> = { x64: 'x86_64-linux-gnu', arm64: 'aarch64-linux-gnu' };
-const FOLDER = TRIPLETS[process.arch] ?? process.arch;
-const LIBRARY = `/usr/lib/${FOLDER}/faketime/libfaketime.so.1`;
-/** The allocator of Debian's redis-server must find the C library after the preloaded libfaketime. */
-const C_LIBRARY = `/lib/${FOLDER}/libc.so.6`;
 
 /** How soon a process sees a change of the clock offset. */
 type RefreshMode =
@@ -25,14 +20,15 @@ export class FakeWallClock {
 
   /** @param file a dedicated file in which the clock stores its offset */
   static async create(file: string, refreshMode: RefreshMode = 'at once'): Promise<FakeWallClock> {
-    const found = await findOrInstall({ program: 'faketime', packages: ['faketime'], files: [LIBRARY] }, process.env);
+    const found = await findOrInstall(PROGRAMS.faketime, process.env);
     if (!found) throw new Error('This test needs libfaketime to change clocks (Debian: apt-get install faketime).');
     return new FakeWallClock(file, refreshMode);
   }
 
   get environment(): NodeJS.ProcessEnv {
     return {
-      LD_PRELOAD: `${LIBRARY} ${C_LIBRARY}`,
+      // The allocator of Debian's redis-server must find the C library after the preloaded libfaketime.
+      LD_PRELOAD: `${LIBFAKETIME} ${LIBC}`,
       FAKETIME_TIMESTAMP_FILE: this.file,
       // Threaded processes need the cache. Without it, a thread sometimes sees the real time while another reads the
       // file.

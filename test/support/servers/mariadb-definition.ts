@@ -1,14 +1,13 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { PROGRAMS } from './debian-programs.mjs';
 import { prepareOnce } from './prepared-data.js';
 import type { PrepareContext, ServerDefinition } from './server-definition.js';
 import { ADMIN, DATABASE, sqlUrl } from './sql-accounts.js';
 
 export const MARIADB: ServerDefinition = {
   variable: 'LOCKED_MARIADB_URL',
-  program: 'mariadbd',
-  packages: ['mariadb-server-core', 'mariadb-client-core'],
-  folders: ['/usr/sbin'],
+  ...PROGRAMS.mariadb,
   refusesRoot: true,
   containerPort: 3306,
   ready: /ready for connections/,

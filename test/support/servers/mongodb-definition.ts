@@ -1,14 +1,7 @@
-import { execFile } from 'node:child_process';
-import { randomUUID } from 'node:crypto';
-import { existsSync } from 'node:fs';
-import { mkdir, rename, symlink } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
-import { promisify } from 'node:util';
+import { join } from 'node:path';
+import { download, isDownloaded } from './downloads.mjs';
 import { locate } from './programs.js';
 import type { ServerDefinition } from './server-definition.js';
-import { printNote } from '../print-note.js';
-
-const INSTALL_FOLDER = resolve('node_modules/.cache/mongodb');
 
 export const MONGODB_DATABASE = 'locked';
 
@@ -38,17 +31,6 @@ export function createMongodbDefinition(extraArguments: readonly string[] = []):
 export async function findMongod(env: NodeJS.ProcessEnv = process.env): Promise<string | undefined> {
   const known = env['LOCKED_MONGOD'] ?? locate('mongod', env);
   if (known) return known;
-  const link = join(INSTALL_FOLDER, 'mongod');
-  if (existsSync(link)) return link;
-  const micromamba = locate('micromamba', env);
-  if (!micromamba) return undefined;
-
-  // Several Jest workers may install at the same time, so each uses its own folder, and publishes a link at the end.
-  printNote('Installing MongoDB 8 with micromamba …');
-  const prefix = join(INSTALL_FOLDER, randomUUID());
-  await mkdir(INSTALL_FOLDER, { recursive: true });
-  await promisify(execFile)(micromamba, ['create', '-y', '-q', '-p', prefix, '-c', 'conda-forge', 'mongodb=8']);
-  await symlink(join(prefix, 'bin/mongod'), join(prefix, 'link'));
-  await rename(join(prefix, 'link'), link);
-  return link;
+  if (!isDownloaded('mongodb') && !locate('micromamba', env)) return undefined;
+  return join(await download('mongodb'), 'bin/mongod');
 }

@@ -1,3 +1,4 @@
+import { PROGRAMS } from './debian-programs.mjs';
 import { findOrInstall } from './programs.js';
 import type { PrepareContext, ProgramDefinition } from './server-definition.js';
 import { ServerProgram } from './server-program.js';
@@ -51,9 +52,7 @@ function createDefinition(server: string, config: Readonly<Record<string, string
     await write(FILE, ['[databases]', `${DATABASE} = ${server}`, '[pgbouncer]', ...lines, ''].join('\n'));
   };
   return {
-    program: 'pgbouncer',
-    packages: ['pgbouncer'],
-    folders: ['/usr/sbin'],
+    ...PROGRAMS.pgbouncer,
     refusesRoot: true,
     ready: /process up/,
     prepare,

@@ -1,4 +1,5 @@
 import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
+import { PROGRAMS } from './debian-programs.mjs';
 import { findOrInstall } from './programs.js';
 import type { ProgramDefinition } from './server-definition.js';
 import { ServerProgram } from './server-program.js';
@@ -7,9 +8,7 @@ import { ServerProgram } from './server-program.js';
 export async function startPgpool(url: string): Promise<{ url: string; stop(): Promise<void> }> {
   const server = new URL(url);
   const definition: ProgramDefinition = {
-    program: 'pgpool',
-    packages: ['pgpool2'],
-    folders: ['/usr/sbin'],
+    ...PROGRAMS.pgpool,
     ready: /successfully started/,
     async prepare({ port, folder, write }) {
       const settings = {

@@ -3,15 +3,14 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
+import { PROGRAMS } from './debian-programs.mjs';
 import { prepareOnce } from './prepared-data.js';
 import type { PrepareContext, ServerDefinition } from './server-definition.js';
 import { ADMIN, DATABASE, sqlUrl } from './sql-accounts.js';
 
 export const POSTGRES: ServerDefinition = {
   variable: 'LOCKED_POSTGRES_URL',
-  program: 'postgres',
-  packages: ['postgresql'],
-  folders: ['/usr/lib/postgresql/*/bin'],
+  ...PROGRAMS.postgres,
   refusesRoot: true,
   containerPort: 5432,
   ready: /database system is ready to accept connections/,

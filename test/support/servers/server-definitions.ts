@@ -1,3 +1,4 @@
+import { PROGRAMS } from './debian-programs.mjs';
 import { createCassandraDefinition } from './cassandra-definition.js';
 import { MARIADB } from './mariadb-definition.js';
 import { POSTGRES } from './postgres-definition.js';
@@ -9,8 +10,7 @@ export type ServerName = keyof typeof SERVER_DEFINITIONS;
 export const SERVER_DEFINITIONS = {
   redis: {
     variable: 'LOCKED_REDIS_URL',
-    program: 'redis-server',
-    packages: ['redis-server'],
+    ...PROGRAMS.redis,
     containerPort: 6379,
     ready: /Ready to accept connections/,
     arguments: (port, folder) => [

@@ -13,8 +13,7 @@ export interface Server {
 
 /**
  * Returns the external server from the environment variable, if that is set. Otherwise starts a temporary server on a
- * free loopback port, from a local program (installed with apt-get when running as root on Debian) or else with Docker
- * Compose. This can take a minute, so use `beforeAll(…, 120_000)`.
+ * free loopback port, from a local program or else with Docker Compose.
  * @throws Error that names what to install if none of these works, because a test must fail rather than be skipped
  */
 export async function startServer(name: ServerName, env: NodeJS.ProcessEnv = process.env): Promise<Server> {

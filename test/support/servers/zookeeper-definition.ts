@@ -1,10 +1,10 @@
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { pollUntil } from '../timing/poll-until.js';
+import { PROGRAMS, ZOOKEEPER_JAR } from './debian-programs.mjs';
 import { JAVA_OPTIONS } from './java-options.js';
 import type { PrepareContext, ServerDefinition } from './server-definition.js';
 
-const JAR = '/usr/share/java/zookeeper.jar';
 const CONFIG = 'zoo.cfg';
 
 /** The server's `tickTime`. The minimum session timeout is two ticks. */
@@ -17,9 +17,7 @@ export type ZookeeperConfig = Readonly<Record<string, string>>;
 export function createZookeeperDefinition(config: ZookeeperConfig = {}, member?: number): ServerDefinition {
   return {
     variable: 'LOCKED_ZOOKEEPER_URL',
-    program: 'java',
-    packages: ['zookeeper', 'default-jre-headless'],
-    files: [JAR],
+    ...PROGRAMS.zookeeper,
     containerPort: 2181,
     // The server prints nothing after this line, so `started` polls until it serves requests.
     ready: /SLF4J/,
@@ -30,7 +28,7 @@ export function createZookeeperDefinition(config: ZookeeperConfig = {}, member?:
       // By default, election notifications are resent after up to a minute, so one lost message could stall an election
       // that long.
       '-Dzookeeper.fastleader.maxNotificationInterval=500',
-      ...['-Dzookeeper.preAllocSize=1024', '-Dznode.container.checkIntervalMs=1000', '-cp', JAR],
+      ...['-Dzookeeper.preAllocSize=1024', '-Dznode.container.checkIntervalMs=1000', '-cp', ZOOKEEPER_JAR],
       ...['org.apache.zookeeper.server.quorum.QuorumPeerMain', join(folder, CONFIG)],
     ],
     started: async (_, port) => {

@@ -10,12 +10,15 @@ import { CLIENT_NAMES } from './open-client.mjs';
 
 type Engine = 'postgres' | 'mariadb' | 'mysql';
 
-/** MySQL and Prisma are large downloads, so only the full run has them. */
+/** Prisma is a large download, so only the full run and `test:extras` have it. */
+const HAS_PRISMA = IS_FULL_RUN || Boolean(process.env['LOCKED_WITH_PRISMA']);
+
+/** MySQL is a large download, so only the full run has it. */
 export const ENGINES: readonly Engine[] = IS_FULL_RUN ? ['postgres', 'mariadb', 'mysql'] : ['postgres', 'mariadb'];
 
 export function listClients(engine: Engine): string[] {
   return CLIENT_NAMES.filter(
-    (name) => (IS_FULL_RUN || !name.includes('Prisma')) && (engine === 'postgres' || !name.includes('postgres.js')),
+    (name) => (HAS_PRISMA || !name.includes('Prisma')) && (engine === 'postgres' || !name.includes('postgres.js')),
   );
 }
 
@@ -78,7 +81,7 @@ export function useBank(engine: Engine, otherTables: Readonly<Record<string, str
 
   beforeAll(async () => {
     await allowRequireOfNest();
-    if (IS_FULL_RUN) await installClient('prisma');
+    if (HAS_PRISMA) await installClient('prisma');
     if (engine === 'mysql') {
       const server = await startMysql();
       stop = () => server.stop();

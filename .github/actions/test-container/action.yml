@@ -1,0 +1,16 @@
+name: Prepare the test container
+description: Prepares a Debian 12 container for the test commands, which install their own servers.
+
+runs:
+  using: composite
+  steps:
+    # The checkout belongs to the runner's user, so git would refuse to use it as root.
+    - name: Trust the checkout
+      shell: bash
+      run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+
+    - name: Install micromamba for MySQL, MongoDB and other Node versions
+      uses: mamba-org/setup-micromamba@v3
+      with:
+        micromamba-binary-path: /usr/local/bin/micromamba
+        init-shell: none
