@@ -19,6 +19,7 @@ import { redisSale } from './redis/contended/sale.bench.js';
 import { redisUnequal } from './redis/contended/unequal.bench.js';
 import { redisWaiters } from './redis/contended/waiters.bench.js';
 import { sqlContended } from './sql/contended/throughput.bench.js';
+import { sqlCpu } from './sql/cpu/cpu.bench.js';
 import { sqlFence } from './sql/uncontended/fence.bench.js';
 import { fenceRoundTrips } from './sql/fenced/added-trips.bench.js';
 import { sqlSale } from './sql/fenced/sale.bench.js';
@@ -65,6 +66,8 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   'fence-round-trips': fenceRoundTrips,
   'postgres-sale': sqlSale('postgres'),
   'mariadb-sale': sqlSale('mariadb'),
+  'postgres-cpu': sqlCpu('postgres'),
+  'mariadb-cpu': sqlCpu('mariadb'),
   'redis-permits': redisPermits,
   permits: permitsUnderFaults,
   ...loadBenchmarks(),

@@ -7,7 +7,7 @@ import { PLAN } from './page/plan.js';
 import { writePage } from './page/write-page.js';
 import type { Benchmark } from './support/benchmark.js';
 import { measureCases } from './support/measure.js';
-import { OTHER_BUILD, withOtherBuild } from './support/other-build.js';
+import { getBuildLabel, withOtherBuild } from './support/other-build.js';
 import { printSamples } from './support/report.js';
 import { runAll, type Task } from './support/run-all.js';
 import { NESTJS_LOCKED } from './support/subject.js';
@@ -24,7 +24,7 @@ interface Options {
   readonly grants: number;
   readonly all: boolean;
   readonly only: string;
-  readonly compareWith?: string;
+  readonly compareWith?: readonly string[];
   readonly report?: true;
   readonly resume?: true;
   readonly render?: true;
@@ -41,7 +41,11 @@ const program: Command = new Command('npm run bench --')
   .option('--grants <n>', 'the number of grants per round of redis-memory', parsePositiveInteger, 200_000)
   .option('--all', 'show each case at every retry interval, not only at its best', false)
   .option('--only <a,b>', 'run only the first case and the cases whose names contain one of these strings', '')
-  .option('--compare-with <file>', 'add another build of nestjs-locked, packed with npm pack', parseTarball)
+  .option(
+    '--compare-with <path>',
+    'add another build: a built checkout, or a file from npm pack (repeatable)',
+    addBuild,
+  )
   .addOption(
     new Option('--report', 'save the results in bench/results, and regenerate the performance page').conflicts(
       PLANNED_OPTIONS,
@@ -56,7 +60,7 @@ const program: Command = new Command('npm run bench --')
   .parse();
 
 const options = program.opts<Options>();
-const { rounds, all, only, seconds, driftSeconds, grants, compareWith, report, resume = false, render } = options;
+const { rounds, all, only, seconds, driftSeconds, grants, compareWith = [], report, resume = false, render } = options;
 const scale = { ms: seconds * 1000, driftMs: driftSeconds * 1000, grants };
 
 const available = report ? PLAN.map(({ name }) => name) : Object.keys(BENCHMARKS);
@@ -78,10 +82,10 @@ if (!render) {
 }
 if (render ?? report) writePage();
 
-function getBenchmark(name: string, otherBuild?: string): Benchmark {
+function getBenchmark(name: string, otherBuilds: readonly string[] = []): Benchmark {
   const bench = BENCHMARKS[name];
   if (!bench) throw new Error(`The benchmark ${name} is not in catalogue.ts.`);
-  return otherBuild === undefined ? bench : withOtherBuild(bench, otherBuild);
+  return otherBuilds.reduce((extended, path) => withOtherBuild(extended, path), bench);
 }
 
 function createTask(name: string): Task {
@@ -91,15 +95,18 @@ function createTask(name: string): Task {
       const bench = getBenchmark(name, compareWith);
       const rows = await measureCases(bench, { rounds, scale, only });
       printSamples(rows, bench.better, all);
-      const builds = [OTHER_BUILD, NESTJS_LOCKED].flatMap((build) => rows.filter((row) => row.case === build));
-      if (compareWith !== undefined && builds.length === 2) printSamples(builds, bench.better, all);
+      const builds = [...compareWith.map(getBuildLabel), NESTJS_LOCKED].flatMap((build) =>
+        rows.filter((row) => row.case === build),
+      );
+      if (compareWith.length > 0 && builds.length > 1) printSamples(builds, bench.better, all);
     },
   };
 }
 
-function parseTarball(path: string): string {
-  if (!path.endsWith('.tgz') || !existsSync(path)) throw new InvalidArgumentError('Expected an existing .tgz file.');
-  return path;
+function addBuild(path: string, earlier: readonly string[] = []): string[] {
+  if (!existsSync(path.endsWith('.tgz') ? path : `${path}/dist/lib`))
+    throw new InvalidArgumentError('Expected an existing .tgz file, or a checkout after `npm run build`.');
+  return [...earlier, path];
 }
 
 function parsePositiveInteger(text: string): number {

@@ -9,7 +9,8 @@ import { createLockerAdapter } from './support/locker.adapter.js';
 import { timePairs } from './support/pairs.js';
 
 // `npm run bench` provides it through NODE_PATH, which `import` ignores.
-const Database = createRequire(import.meta.url)('better-sqlite3') as typeof BetterSqlite3;
+const openDatabase = (file: string): BetterSqlite3.Database =>
+  (createRequire(import.meta.url)('better-sqlite3') as typeof BetterSqlite3)(file);
 
 export interface SqliteOptions {
   readonly file: string;
@@ -19,7 +20,7 @@ export interface SqliteOptions {
 
 /** Baseline for a lock in a table: inserts and deletes a row, on a single connection. */
 export async function barePairs({ file, ms }: SqliteOptions): Promise<Metrics> {
-  const database = new Database(file);
+  const database = openDatabase(file);
   database.pragma('journal_mode = WAL');
   database.pragma('synchronous = NORMAL');
   database.exec(lockTableDdl('better-sqlite3', 'bare'));
@@ -72,7 +73,7 @@ export async function runWorkers({ file, ...workload }: SqliteWorkload): Promise
 /** Patches better-sqlite3 to count the statements that this process runs. Returns a function that reads the count. */
 function countStatements(): () => number {
   let count = 0;
-  const database = new Database(':memory:');
+  const database = openDatabase(':memory:');
   const prototype = Object.getPrototypeOf(database.prepare('SELECT 1')) as Record<
     string,
     (...args: unknown[]) => unknown

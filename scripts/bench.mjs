@@ -16,5 +16,10 @@ await main(async () => {
   rmSync(OUTPUT, { recursive: true, force: true });
   await capture('tsc', ['-p', 'bench', '--noCheck']);
   symlinkSync(join(ROOT, 'tools/bench/node_modules'), join(OUTPUT, 'node_modules'), 'junction');
-  return await run(process.execPath, [join(OUTPUT, 'bench/main.js'), ...args], { env: installBetterSqlite3() });
+  // Compiling better-sqlite3 takes minutes, and is repeated for each version of Node.
+  const names = args.filter((arg) => /^[a-z][\w-]*$/.test(arg));
+  const mayUseSqlite = names.length === 0 || names.some((name) => !/^(postgres|mariadb)-/.test(name));
+  return await run(process.execPath, [join(OUTPUT, 'bench/main.js'), ...args], {
+    env: mayUseSqlite ? installBetterSqlite3() : {},
+  });
 });

@@ -21,7 +21,7 @@ function entry(name: string, only: string, ...packages: string[]): PlanEntry {
 
 /** A whole sale. The control without a lock is left out. */
 function sale(name: string, advisoryLock: string): PlanEntry {
-  return { ...entry(name, `${advisoryLock},SET NX,${LOCKED}`), seconds: 2 };
+  return { ...entry(name, `FOR UPDATE,${advisoryLock},SET NX,${LOCKED}`), seconds: 2 };
 }
 
 /** The wait for a busy key. Its 99th percentile needs long rounds. */
@@ -37,6 +37,8 @@ export const PLAN: readonly PlanEntry[] = [
   { ...entry('fence-round-trips', '', 'pg', 'mysql2', 'typeorm'), rounds: 1 },
   sale('postgres-sale', 'advisory'),
   sale('mariadb-sale', 'GET_LOCK'),
+  { ...entry('postgres-cpu', '', '@nestjs/core'), rounds: 5, seconds: 2 },
+  { ...entry('mariadb-cpu', ''), rounds: 5, seconds: 2 },
   entry('postgres-new-keys', `bare,${LOCKED}`),
   entry('mariadb-new-keys', LOCKED),
   entry('sqlite-uncontended', '', 'better-sqlite3'),

@@ -1,4 +1,12 @@
-import { ADVISORY_LOCKS, IN_DATABASE, ROW_LOCK, SET_NX, WITH_TYPEORM } from '../sql/fenced/case-names.js';
+import {
+  ADVISORY_LOCKS,
+  CPU_METRICS,
+  IN_DATABASE,
+  onTypeorm,
+  ROW_LOCK,
+  SET_NX,
+  WITH_TYPEORM,
+} from '../sql/fenced/case-names.js';
 import { ENGINE_NAMES } from '../sql/support/cases.js';
 import { formatRatio, formatTable, formatValue } from '../support/format.js';
 import { getMedian, getRatio, LOCKED } from './comparisons.js';
@@ -12,9 +20,28 @@ const SUBJECTS = {
   [IN_DATABASE]: '**pool, database lock**',
 };
 
+const isSaved = (benchmark: string, name: string): boolean =>
+  readResult(benchmark)?.rows.some((row) => row.case === name) === true;
+
+function renderCpu(): string {
+  const rows = ENGINES.filter((engine) => isSaved(`${engine}-cpu`, LOCKED)).flatMap((engine) =>
+    Object.entries(CPU_METRICS).map(([operation, metric]) => [
+      `${ENGINE_NAMES[engine]}, ${operation}`,
+      ...[SET_NX, LOCKED].map((name) => formatValue(getMedian(`${engine}-cpu`, name, metric))),
+      formatRatio(getRatio({ benchmark: `${engine}-cpu`, subject: LOCKED, baseline: SET_NX, metric })),
+    ]),
+  );
+  return formatTable(['operation', '`SET NX`, µs', `${LOCKED}, µs`, 'ratio'], rows);
+}
+
 function renderSales(engine: (typeof ENGINES)[number]): string {
   const benchmark = `${engine}-sale`;
-  const peers = [ROW_LOCK, ADVISORY_LOCKS[engine], SET_NX].map((name) => [name, `\`${name}\``] as const);
+  const peers = [ROW_LOCK, ADVISORY_LOCKS[engine], SET_NX]
+    .flatMap((name): [string, string][] => [
+      [name, `driver, \`${name}\``],
+      [onTypeorm(name), `TypeORM, \`${name}\``],
+    ])
+    .filter(([name]) => isSaved(benchmark, name));
   const rows = [...peers, ...Object.entries(SUBJECTS)].map(([subject, label]) => {
     const value = (metric: string): string => formatValue(getMedian(benchmark, subject, metric));
     const rate = (metric: string): string[] => [
@@ -42,19 +69,30 @@ function renderAddedTrips(): string {
 
 /** The table of README.md. */
 export function renderSaleHeadline(): string {
+  const usesTypeorm = ENGINES.every((engine) => isSaved(`${engine}-sale`, onTypeorm(ROW_LOCK)));
+  const peers = [ROW_LOCK, SET_NX].map((name) => (usesTypeorm ? onTypeorm(name) : name));
   const workloads = { 'one product': 'busy: sales/s', 'a new product each time': 'new: sales/s' };
   const rows = ENGINES.flatMap((engine) =>
     Object.entries(workloads).map(([workload, metric]) => [
       `${ENGINE_NAMES[engine]}, ${workload}`,
-      ...[WITH_TYPEORM, ROW_LOCK, SET_NX].map((name) => formatValue(getMedian(`${engine}-sale`, name, metric))),
+      ...[WITH_TYPEORM, ...peers].map((name) => formatValue(getMedian(`${engine}-sale`, name, metric))),
     ]),
   );
-  return formatTable(['Sales per second', `${LOCKED}, fenced`, 'Row lock', '`SET NX`, unfenced'], rows);
+  return formatTable(
+    [
+      usesTypeorm ? 'Sales per second, all with TypeORM' : 'Sales per second',
+      `${LOCKED}, fenced`,
+      'Row lock',
+      '`SET NX`, unfenced',
+    ],
+    rows,
+  );
 }
 
 export function renderSaleBlocks(): Record<string, string> {
   return {
     sales: ENGINES.map(renderSales).join('\n\n'),
+    cpu: renderCpu(),
     [ROUND_TRIPS]: renderAddedTrips(),
   };
 }

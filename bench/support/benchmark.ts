@@ -25,6 +25,8 @@ export interface Benchmark {
   readonly settings: string;
   /** Whether a higher or a lower first metric is better. Selects the best variant of a case. */
   readonly better?: 'more' | 'less';
+  /** Sets up and removes what all rounds share. */
+  readonly around?: (runRounds: () => Promise<void>) => Promise<void>;
   /** The cases by row label. The first is the baseline with which the others are compared. */
   readonly cases: Readonly<Record<string, Measure | Variants>>;
 }

@@ -9,19 +9,25 @@ type Work<Input, Output> = (input: Input) => Promise<Output>;
 type Message<Output> = { readonly ready: true } | { readonly output: Output };
 
 const OWN_FOLDER = fileURLToPath(new URL('../', import.meta.url));
-let children = { folder: OWN_FOLDER, started: 0 };
+let children = { folder: OWN_FOLDER, isUsed: false };
 
 /** Starts the processes of `measure` from another copy of the compiled `bench/`. Only one case runs at a time. */
 export async function startChildrenFrom<T>(folder: string, measure: () => Promise<T>): Promise<T> {
   const own = children;
-  children = { folder, started: 0 };
+  children = { folder, isUsed: false };
   try {
     const result = await measure();
-    if (children.started === 0) throw new Error('This case starts no process, so it cannot measure another build.');
+    if (!children.isUsed) throw new Error('This case starts no process, so it cannot measure another build.');
     return result;
   } finally {
     children = own;
   }
+}
+
+/** Returns the copy of `bench/` from which the processes of the current case run. */
+export function getChildFolder(): string {
+  children.isUsed = true;
+  return children.folder;
 }
 
 /**
@@ -64,13 +70,12 @@ export async function runInChild<Input, Output>(
 
 /** Like {@link runInChild}, but returns the process. The caller handles its messages and must end it. */
 export function startChild<Input>(module: string, work: Work<Input, unknown>, input: Input): ChildProcess {
-  children.started++;
-  const entry = join(children.folder, 'support/child.entry.js');
+  const entry = join(getChildFolder(), 'support/child.entry.js');
   // Results can contain typed arrays, which need the advanced serialisation.
   return fork(entry, [module, work.name, JSON.stringify(input)], { serialization: 'advanced' });
 }
 
-function waitForExit(child: ChildProcess): Promise<void> {
+export function waitForExit(child: ChildProcess): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return Promise.resolve();
   return new Promise((resolve) =>
     child.once('exit', () => {

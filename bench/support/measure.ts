@@ -19,12 +19,15 @@ export async function measureCases(bench: Benchmark, { rounds, scale, only }: Me
         : Object.entries(entry).map(([variant, measure]) => [{ case: name, variant }, measure]),
     )
     .map(([row, measure]) => ({ row, measure, metrics: {} as Record<string, number[]> }));
-  for (let round = 1; round <= rounds; round++) {
-    for (const { row, measure, metrics } of rows) {
-      process.stderr.write(`  round ${String(round)}/${String(rounds)}: ${getLabel(row)} …\n`);
-      for (const [name, value] of Object.entries(await measure(scale)))
-        (metrics[name] ??= []).push(Number(value.toPrecision(4)));
+  const runRounds = async (): Promise<void> => {
+    for (let round = 1; round <= rounds; round++) {
+      for (const { row, measure, metrics } of rows) {
+        process.stderr.write(`  round ${String(round)}/${String(rounds)}: ${getLabel(row)} …\n`);
+        for (const [name, value] of Object.entries(await measure(scale)))
+          (metrics[name] ??= []).push(Number(value.toPrecision(4)));
+      }
     }
-  }
+  };
+  await (bench.around ? bench.around(runRounds) : runRounds());
   return rows.map(({ row, metrics }) => ({ ...row, metrics }));
 }

@@ -1,25 +1,25 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, rmSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Benchmark, Measure } from './benchmark.js';
 import { startChildrenFrom } from './child.js';
 import { NESTJS_LOCKED } from './subject.js';
 
-export const OTHER_BUILD = `${NESTJS_LOCKED}, other build`;
+export const getBuildLabel = (path: string): string => `${NESTJS_LOCKED}, ${path}`;
 
 const COMPILED = fileURLToPath(new URL('../../', import.meta.url));
 
 /**
  * Adds a case that runs the `nestjs-locked` case of the benchmark with another build of the library.
  *
- * @param tarball the result of `npm pack`
+ * @param path the result of `npm pack`, or a checkout that has been built
  */
-export function withOtherBuild(bench: Benchmark, tarball: string): Benchmark {
+export function withOtherBuild(bench: Benchmark, path: string): Benchmark {
   const measure = bench.cases[NESTJS_LOCKED];
   if (typeof measure !== 'function') throw new Error(`"${bench.name}" has no case named ${NESTJS_LOCKED} to compare.`);
-  const measureOther: Measure = (scale) => startChildrenFrom(unpack(tarball), () => measure(scale));
-  return { ...bench, cases: { ...bench.cases, [OTHER_BUILD]: measureOther } };
+  const measureOther: Measure = (scale) => startChildrenFrom(unpack(path), () => measure(scale));
+  return { ...bench, cases: { ...bench.cases, [getBuildLabel(path)]: measureOther } };
 }
 
 /**
@@ -28,13 +28,15 @@ export function withOtherBuild(bench: Benchmark, tarball: string): Benchmark {
  *
  * @returns the copy of `bench/`
  */
-function unpack(tarball: string): string {
-  const folder = join(COMPILED, 'other-build', basename(tarball));
+function unpack(path: string): string {
+  const folder = join(COMPILED, 'other-build', resolve(path).replace(/[/\\:]/g, '_'));
   const bench = join(folder, 'bench');
   if (existsSync(bench)) return bench;
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
-  execFileSync('tar', ['-xzf', tarball, '-C', folder, '--strip-components=1']);
+  if (path.endsWith('.tgz')) execFileSync('tar', ['-xzf', path, '-C', folder, '--strip-components=1']);
+  else
+    for (const name of ['package.json', 'dist/lib']) cpSync(join(path, name), join(folder, name), { recursive: true });
   for (const name of ['test', 'bench']) cpSync(join(COMPILED, name), join(folder, name), { recursive: true });
   return bench;
 }

@@ -13,7 +13,8 @@ type Work = (run: Run) => Promise<unknown>;
 
 /** A database client of an application, with its default settings. */
 export interface Client {
-  plain(work: Work): Promise<unknown>;
+  /** @param afterCommit runs on the transaction's connection */
+  plain(work: Work, afterCommit?: Work): Promise<unknown>;
   fenced(lease: Lease | LeaseSet, work: Work): Promise<unknown>;
   close(): Promise<void>;
 }
@@ -29,7 +30,12 @@ async function openTypeorm(url: string): Promise<Client> {
   const dataSource = await new DataSource({ type: detectEngine(url), url }).initialize();
   const bind = (work: Work) => (manager: EntityManager) => work(({ text }, values) => manager.query(text, values));
   return {
-    plain: (work) => dataSource.transaction(bind(work)),
+    plain: async (work, afterCommit) => {
+      const runner = dataSource.createQueryRunner();
+      await runner.manager.transaction(bind(work));
+      if (afterCommit) await bind(afterCommit)(runner.manager);
+      await runner.release();
+    },
     fenced: (lease, work) => fencedTypeormTransaction(dataSource, lease, bind(work)),
     close: () => dataSource.destroy(),
   };
@@ -41,7 +47,7 @@ function openPgPool(url: string): Client {
   const bind = (work: Work) => (tx: pg.PoolClient) =>
     work((statement, values = []) => tx.query({ ...statement, values }));
   return {
-    plain: async (work) => await runPlain(await pool.connect(), bind(work)),
+    plain: async (work, after) => await runPlain(await pool.connect(), bind(work), after && bind(after)),
     fenced: (lease, work) => fencedTransaction(transactions, lease, bind(work)),
     close: () => pool.end(),
   };
@@ -53,7 +59,7 @@ function openMysql2Pool(url: string): Client {
   const bind = (work: Work) => (tx: PoolConnection) =>
     work(async ({ text }, values = []) => (await tx.execute(text, values))[0]);
   return {
-    plain: async (work) => await runPlain(await pool.getConnection(), bind(work)),
+    plain: async (work, after) => await runPlain(await pool.getConnection(), bind(work), after && bind(after)),
     fenced: (lease, work) => fencedTransaction(transactions, lease, bind(work)),
     close: () => pool.end(),
   };
@@ -63,9 +69,11 @@ function openMysql2Pool(url: string): Client {
 async function runPlain<Tx extends { query(sql: string): Promise<unknown>; release(): void }>(
   tx: Tx,
   work: (tx: Tx) => Promise<unknown>,
+  afterCommit?: typeof work,
 ): Promise<void> {
   await tx.query('BEGIN');
   await work(tx);
   await tx.query('COMMIT');
+  await afterCommit?.(tx);
   tx.release();
 }

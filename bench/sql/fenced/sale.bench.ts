@@ -12,7 +12,7 @@ import { median } from '../../support/statistics.js';
 import { assertNoViolations, CONTROL, NESTJS_LOCKED } from '../../support/subject.js';
 import { ENGINE_NAMES } from '../support/cases.js';
 import { withSqlServer } from '../support/with-sql-server.js';
-import { ADVISORY_LOCKS, IN_DATABASE, ROW_LOCK, SET_NX, WITH_TYPEORM } from './case-names.js';
+import { ADVISORY_LOCKS, IN_DATABASE, onTypeorm, ROW_LOCK, SET_NX, WITH_TYPEORM } from './case-names.js';
 import { type Phase, runSales } from './sale.work.js';
 import type { Method } from './sellers.js';
 import { countWrongStocks, createTables } from './stock.js';
@@ -126,6 +126,7 @@ export function sqlSale(engine: SqlEngine): Benchmark {
     name: `${ENGINE_NAMES[engine]}, a whole sale: ${String(PROCESSES)} processes with one caller each, on a busy key and on new keys`,
     settings:
       `lock, read the stock, write it, commit; a proxy adds ${String(DELAY_MS)} ms to each round trip and counts them; ` +
+      'without TypeORM, a case uses prepared statements on the driver; ' +
       'serial: the round trips from one sale of the busy key to the next; nestjs-locked: default options, a fenced ' +
       'transaction, and unless stated a registered pool with the lock in Redis; checks the stock of every product',
     better: 'more',
@@ -133,6 +134,9 @@ export function sqlSale(engine: SqlEngine): Benchmark {
       [ROW_LOCK]: measure({ lock: 'row' }),
       [ADVISORY_LOCKS[engine]]: measure({ lock: 'advisory' }),
       [SET_NX]: { '10 ms': measure({ lock: 'SET NX', retryMs: 10 }) },
+      [onTypeorm(ROW_LOCK)]: measure({ lock: 'row', client: 'TypeORM' }),
+      [onTypeorm(ADVISORY_LOCKS[engine])]: measure({ lock: 'advisory', client: 'TypeORM' }),
+      [onTypeorm(SET_NX)]: { '10 ms': measure({ lock: 'SET NX', retryMs: 10, client: 'TypeORM' }) },
       [NESTJS_LOCKED]: measure({ lock: 'fenced', client: 'pool', backend: 'redis' }),
       [WITH_TYPEORM]: measure({ lock: 'fenced', client: 'TypeORM', backend: 'redis' }),
       [IN_DATABASE]: measure({ lock: 'fenced', client: 'pool', backend: 'database' }),

@@ -5,13 +5,13 @@ import { redis } from 'nestjs-locked/redis';
 import { open as openSetNx } from '../../adapters/raw.js';
 import { acquireOrThrow } from '../../support/adapter.js';
 import { detectEngine, openDatabase } from '../drivers/database.js';
-import { type ClientName, openClient, type Run } from './clients.js';
+import { type Client, type ClientName, openClient, type Run } from './clients.js';
 import { createDecrement } from './stock.js';
 
 /** How a sale is protected. */
 export type Method =
-  | { readonly lock: 'row' | 'advisory' | 'none' }
-  | { readonly lock: 'SET NX'; readonly retryMs: number }
+  | { readonly lock: 'row' | 'advisory' | 'none'; readonly client?: 'TypeORM' }
+  | { readonly lock: 'SET NX'; readonly retryMs: number; readonly client?: 'TypeORM' }
   | { readonly lock: 'fenced'; readonly client: ClientName; readonly backend: 'redis' | 'database' };
 
 export interface Urls {
@@ -27,7 +27,7 @@ interface Seller {
 
 const BEGIN = { name: 'begin', text: 'START TRANSACTION' };
 const COMMIT = { name: 'commit', text: 'COMMIT' };
-const XACT_LOCK = { name: 'lock', text: 'SELECT pg_advisory_xact_lock(?)' };
+const XACT_LOCK = { name: 'lock', text: 'SELECT pg_advisory_xact_lock($1)' };
 const GET_LOCK = { name: 'lock', text: 'SELECT GET_LOCK(?, 60)' };
 const RELEASE_LOCK = { name: 'unlock', text: 'SELECT RELEASE_LOCK(?)' };
 
@@ -45,19 +45,19 @@ export async function openSeller(method: Method, { url, redisUrl }: Urls): Promi
   };
 }
 
-/** The peers use prepared statements on one connection, without a pool or an ORM. */
+/** Without a client, a peer uses prepared statements on one connection. */
 async function openPeer(method: Method, { url, redisUrl }: Urls): Promise<Seller> {
   const decrement = createDecrement(url, method.lock === 'row' ? 'FOR UPDATE' : '');
-  const database = await openDatabase({ url, connections: 1 });
-  const run: Run = (statement, values) => database.run(statement, values);
+  const database = await (method.client ? openClient(method.client, url) : openConnection(url));
   const isPostgres = detectEngine(url) === 'postgres';
-  const transact = async (product: number): Promise<void> => {
-    await run(BEGIN);
-    // After BEGIN, so that the key is not blocked during that round trip. InnoDB takes its snapshot at the first read.
-    if (method.lock === 'advisory') await run(isPostgres ? XACT_LOCK : GET_LOCK, [String(product)]);
-    await decrement(run, product);
-    await run(COMMIT);
-    if (method.lock === 'advisory' && !isPostgres) await run(RELEASE_LOCK, [String(product)]);
+  const transact = (product: number): Promise<unknown> => {
+    const work = async (run: Run): Promise<void> => {
+      // After BEGIN, so that the key is not blocked during that round trip. InnoDB takes its snapshot at the first read.
+      if (method.lock === 'advisory') await run(isPostgres ? XACT_LOCK : GET_LOCK, [String(product)]);
+      await decrement(run, product);
+    };
+    const unlock = (run: Run): Promise<unknown> => run(RELEASE_LOCK, [String(product)]);
+    return database.plain(work, method.lock === 'advisory' && !isPostgres ? unlock : undefined);
   };
   if (method.lock !== 'SET NX') return { sell: transact, close: () => database.close() };
   const setNx = openSetNx({ url: redisUrl, leaseMs: 10_000, waitMs: 60_000, retryMs: method.retryMs });
@@ -68,5 +68,19 @@ async function openPeer(method: Method, { url, redisUrl }: Urls): Promise<Seller
       await release();
     },
     close: () => Promise.all([setNx.close(), database.close()]),
+  };
+}
+
+async function openConnection(url: string): Promise<Omit<Client, 'fenced'>> {
+  const database = await openDatabase({ url, connections: 1 });
+  const run: Run = (statement, values) => database.run(statement, values);
+  return {
+    plain: async (work, afterCommit) => {
+      await run(BEGIN);
+      await work(run);
+      await run(COMMIT);
+      await afterCommit?.(run);
+    },
+    close: () => database.close(),
   };
 }
