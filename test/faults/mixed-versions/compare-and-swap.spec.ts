@@ -3,6 +3,7 @@
 import { randomUUID } from 'node:crypto';
 import * as presentBackend from '../../../lib/backends/compare-and-swap/index.js';
 import * as presentCore from '../../../lib/core/index.js';
+import { listReleasesFrom } from '../../package/released/releases.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { countWaiters, DIRECTIONS, type Version } from './fleet/fleet.js';
@@ -32,7 +33,7 @@ class MapStore implements presentBackend.CompareAndSwapAdapter {
   }
 }
 
-describe.each(['8c7f4f6', '2228004', 'ad8be29'] as const)('compare-and-swap records with release %s', (release) => {
+describe.each(listReleasesFrom('8c7f4f6'))('compare-and-swap records with release %s', (release) => {
   const load = createReleaseLoader(useRelease(release));
   let store: MapStore;
   let lockers: Record<Version, presentCore.Locker>;

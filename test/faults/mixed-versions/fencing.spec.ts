@@ -15,8 +15,12 @@ allowWarnings(/^NESTJS_LOCKED_COPIES /);
 
 const RELEASES = [
   { release: '8c7f4f6', methods: ['TypeORM'], load: createReleaseLoader(useRelease('8c7f4f6')) },
-  { release: '2228004', methods: firstInQuickRun(METHODS), load: createReleaseLoader(useRelease('2228004')) },
-  { release: 'ad8be29', methods: METHODS, load: createReleaseLoader(useRelease('ad8be29')) },
+  ...firstInQuickRun(['ad8be29', '2228004'] as const).map((release) => ({
+    release,
+    methods: firstInQuickRun(METHODS),
+    load: createReleaseLoader(useRelease(release)),
+  })),
+  { release: 'bd24dd5', methods: METHODS, load: createReleaseLoader(useRelease('bd24dd5')) },
 ] as const;
 
 describe.each(['postgres', 'mariadb'] as const)('fences on %s', (engine) => {

@@ -1,4 +1,5 @@
 import { lockTableCql } from '../../../lib/backends/cassandra/index.js';
+import { listReleasesFrom } from '../../package/released/releases.js';
 import { createCassandraClient, keyspaceOf } from '../../support/clients/with-cassandra.js';
 import { startServer } from '../../support/servers/start-server.js';
 import { describeClaims } from './fleet/describe-claims.js';
@@ -7,7 +8,7 @@ import { describeOperations, describeOtherKeys } from './fleet/describe-operatio
 import { countWaiters, useFleet } from './fleet/fleet.js';
 import { useRelease } from './fleet/use-release.js';
 
-describe.each(['8c7f4f6', '2228004', 'ad8be29'] as const)('a mixed fleet with release %s on Cassandra', (release) => {
+describe.each(listReleasesFrom('8c7f4f6'))('a mixed fleet with release %s on Cassandra', (release) => {
   const fleet = useFleet(useRelease(release), async () => {
     const server = await startServer('cassandra');
     const client = createCassandraClient(server.url);

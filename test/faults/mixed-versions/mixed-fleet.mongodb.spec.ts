@@ -1,4 +1,5 @@
 import { MongoClient } from 'mongodb';
+import { listReleasesFrom } from '../../package/released/releases.js';
 import { MongodbReplicaSet } from '../../support/servers/mongodb-replica-set.js';
 import { describeClaims } from './fleet/describe-claims.js';
 import { describeLocks } from './fleet/describe-locks.js';
@@ -6,7 +7,7 @@ import { describeOperations, describeOtherKeys } from './fleet/describe-operatio
 import { countWaiters, DIRECTIONS, useFleet } from './fleet/fleet.js';
 import { useRelease } from './fleet/use-release.js';
 
-describe.each(['8c7f4f6', '2228004', 'ad8be29'] as const)('a mixed fleet with release %s on MongoDB', (release) => {
+describe.each(listReleasesFrom('8c7f4f6'))('a mixed fleet with release %s on MongoDB', (release) => {
   const fleet = useFleet(useRelease(release), async () => {
     const server = await MongodbReplicaSet.start({ members: 1 });
     const client = new MongoClient(server.url);

@@ -24,8 +24,10 @@ describe('a mixed fleet with release 8c7f4f6', () => {
   });
 });
 
-// These releases have the same storage format.
-describe.each(firstInQuickRun(['ad8be29', '2228004'] as const))('a mixed fleet with release %s', (release) => {
+// These store the same data, except that format 5 changes how SQL waiters are woken. The releases above use the old way.
+const RECENT_RELEASES = ['bd24dd5', 'ad8be29', '2228004'] as const;
+
+describe.each(firstInQuickRun(RECENT_RELEASES))('a mixed fleet with release %s', (release) => {
   const getRelease = useRelease(release);
 
   describe.each(oneInQuickRun(DEDICATED_BACKEND_NAMES.indexOf('postgres'), DEDICATED_BACKEND_NAMES))(

@@ -1,9 +1,12 @@
 import { HAS_BETTER_SQLITE3 } from '../../support/clients/sqlite-engines.js';
 
 /** The released commits, oldest first. Fixtures are named by commit because two releases share a package version. */
-export const RELEASES = ['ad8d57a', '3d77914', '8c7f4f6', '2228004', 'ad8be29'] as const;
+export const RELEASES = ['ad8d57a', '3d77914', '8c7f4f6', '2228004', 'ad8be29', 'bd24dd5'] as const;
 
 export type Release = (typeof RELEASES)[number];
+
+/** Returns a release and all later ones. */
+export const listReleasesFrom = (first: Release): Release[] => RELEASES.slice(RELEASES.indexOf(first));
 
 /** The output of `npm pack` at the release's commit. */
 export function getTarballPath(release: Release): string {
