@@ -67,7 +67,7 @@ export const SEPARATE_SPECS: readonly SeparateSpecs[] = [
     description: 'thousands of waiters on one key give up',
     specs: {
       memory: 'test/unit/core/waiting.spec.ts',
-      redis: 'test/faults/redis/redis-dead-waiters.spec.ts',
+      redis: 'test/faults/redis/redis-dead-waiters.timing.spec.ts',
       zookeeper: 'test/faults/zookeeper/zookeeper-crowd.spec.ts',
     },
   },

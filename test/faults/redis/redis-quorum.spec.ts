@@ -1,12 +1,12 @@
 import { inspect } from 'node:util';
 import { setImmediate } from 'node:timers/promises';
+import { jest } from '@jest/globals';
 import { Locker } from 'nestjs-locked/core';
 import { redisQuorum } from 'nestjs-locked/redis';
 import { isBusy } from '../../../lib/core/contract/backend.js';
 import { LockBackendError } from '../../../lib/core/contract/errors.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { QuorumFixture } from '../../support/fixtures/quorum.fixture.js';
-import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import { ADMIN, LOCKER, type RedisServer } from '../../support/servers/redis-server.js';
 
 const OUTAGES: readonly [string, (server: RedisServer) => Promise<void>][] = [
@@ -20,6 +20,12 @@ const OUTAGES: readonly [string, (server: RedisServer) => Promise<void>][] = [
   ],
 ];
 
+/** No timer that is set from now on fires. */
+const stopTimers = (): void =>
+  void jest.useFakeTimers({
+    doNotFake: ['nextTick', 'queueMicrotask', 'setImmediate', 'clearImmediate', 'clearTimeout', 'performance'],
+  });
+
 describe('a quorum of three Redis servers', () => {
   let fixture: QuorumFixture;
 
@@ -27,7 +33,10 @@ describe('a quorum of three Redis servers', () => {
     fixture = await QuorumFixture.open();
   }, 300_000);
 
-  afterEach(() => fixture.close());
+  afterEach(() => {
+    jest.useRealTimers();
+    return fixture.close();
+  });
 
   async function expectBackendError(attempt: Promise<unknown>): Promise<LockBackendError> {
     const error: unknown = await attempt.then(
@@ -42,18 +51,14 @@ describe('a quorum of three Redis servers', () => {
     const [first, second] = [fixture.client(), fixture.client()];
     await Promise.all([first.ping(), second.ping()]);
     await outage(fixture.server(3));
-    const { result: elapsedMs, delayMs } = await withSchedulerDelay(async () => {
-      const start = performance.now();
-      for (let round = 0; round < 3; round++) {
-        const hold = await fixture.acquireOrFail(first);
-        expect(await fixture.tryAcquire(second)).toMatchObject({ busy: true });
-        expect(await hold.renew?.(10_000)).toBeGreaterThan(hold.deadline - 10_000);
-        expect(await hold.release({ used: 1 })).toBe(true);
-      }
-      return performance.now() - start;
-    });
-    // Waiting for the unresponsive server would take 1.6 s, its per-server timeout.
-    expect(elapsedMs).toBeLessThan(300 + 12 * delayMs);
+    // A call that waited for the timeout of that server would never end.
+    stopTimers();
+    for (let round = 0; round < 3; round++) {
+      const hold = await fixture.acquireOrFail(first);
+      expect(await fixture.tryAcquire(second)).toMatchObject({ busy: true });
+      expect(await hold.renew?.(10_000)).toBeGreaterThan(hold.deadline - 10_000);
+      expect(await hold.release({ used: 1 })).toBe(true);
+    }
   });
 
   it.each(OUTAGES)(
@@ -88,13 +93,9 @@ describe('a quorum of three Redis servers', () => {
       const { errors } = (await expectBackendError(fixture.tryAcquire(client))).cause as AggregateError;
       return errors.length === 2 && errors.every((error) => String(error).includes('ECONNREFUSED'));
     });
-    const { result: elapsedMs, delayMs } = await withSchedulerDelay(async () => {
-      const start = performance.now();
-      for (let attempt = 0; attempt < 10; attempt++) await expectBackendError(fixture.tryAcquire(client));
-      return performance.now() - start;
-    });
-    // Otherwise each command would wait for three connection attempts, at least 50 ms apart.
-    expect(elapsedMs).toBeLessThan(500 + 10 * delayMs);
+    // A command that waited for the next connection attempts would never end.
+    stopTimers();
+    for (let attempt = 0; attempt < 10; attempt++) await expectBackendError(fixture.tryAcquire(client));
   });
 
   it('keeps a hold when one server restarts empty, and restores the hold on that server', async () => {

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { type LockBackend, Locker } from '../../../lib/core/index.js';
 import { redis } from '../../../lib/backends/redis/index.js';
+import { monitorRedis } from '../../support/clients/monitor-redis.js';
 import { ADMIN, type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { interceptMarks } from '../claims/intercept-marks.js';
@@ -102,14 +103,23 @@ describe('redis with minReplicas', () => {
   });
 
   it('loses a lease in time if no replica acknowledges its renewals, without delaying other releases', async () => {
+    const other = await locker.acquire('other', { lease: '5m' });
+    const [waitSources, releaseSources] = [new Set<string>(), new Set<string>()];
+    const stopMonitor = await monitorRedis(master.adminUrl, (command, args, source) => {
+      if (/^wait$/i.test(command)) waitSources.add(source);
+      if (/^eval/i.test(command) && args.includes('lock:other')) releaseSources.add(source);
+    });
     const lease = await locker.acquire('fading', { lease: '1s' });
-    const other = await locker.acquire('other');
     replica.signal('SIGSTOP');
     const lost = once(lease.signal, 'abort');
-    // The release must not queue behind commands that wait for replicas.
-    const start = performance.now();
-    expect(await other.release()).toEqual({ released: true });
-    expect(performance.now() - start).toBeLessThan(500);
+    try {
+      expect(await other.release()).toEqual({ released: true });
+      await pollUntil('both commands are reported', async () => waitSources.size > 0 && releaseSources.size > 0);
+    } finally {
+      stopMonitor();
+    }
+    // WAIT blocks its connection, so the release must use another one.
+    expect([...releaseSources].filter((source) => waitSources.has(source))).toEqual([]);
     await lost;
     expect(lease.signal.reason).toMatchObject({ code: 'LOCK_LOST', reason: 'expired' });
   });

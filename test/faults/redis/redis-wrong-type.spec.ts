@@ -1,8 +1,8 @@
+import { jest } from '@jest/globals';
 import { Redis } from 'ioredis';
 import { redis, type RedisLockOptions } from '../../../lib/backends/redis/index.js';
 import { LockBackendError, Locker } from '../../../lib/core/index.js';
 import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
-import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 
 /**
  * Each function stores a non-string value in the key. A Redisson lock is a hash from client and thread ID to hold
@@ -18,12 +18,6 @@ const WRITERS_BY_TYPE: Readonly<Record<string, (admin: Redis, name: string) => P
 
 const MODES: readonly Partial<RedisLockOptions>[] = [{}, { foreignRetry: '100ms' }, { compat: 'redlock' }];
 
-/**
- * The time allowed for a reply, excluding scheduler delay. It is far below the wait timeout, so a retry would exceed
- * it.
- */
-const ROUND_TRIPS_MS = 500;
-
 describe.each(MODES)('a value of another type in the Redis key of a lock, %j', (mode) => {
   let server: RedisServer;
   let admin: Redis;
@@ -34,6 +28,7 @@ describe.each(MODES)('a value of another type in the Redis key of a lock, %j', (
     admin = new Redis(server.adminUrl);
     locks = new Locker(redis({ ...mode, url: server.url, keyOf: (key) => `lock:${key}` }));
   }, 120_000);
+  afterEach(() => void jest.restoreAllMocks());
   afterAll(async () => {
     await locks.close();
     admin.disconnect();
@@ -47,18 +42,15 @@ describe.each(MODES)('a value of another type in the Redis key of a lock, %j', (
       await admin.pexpire('lock:k', 60_000);
     });
 
-    it.each([0, 10_000])('fails the acquisition immediately, with a wait of %d ms', async (wait) => {
-      const { result, delayMs } = await withSchedulerDelay(async () => {
-        const since = performance.now();
-        const error: unknown = await locks.acquire('k', { wait }).catch((thrown: unknown) => thrown);
-        return { error, tookMs: performance.now() - since };
-      });
-      expect(result.error).toBeInstanceOf(LockBackendError);
-      expect(result.error).toMatchObject({ key: 'k', backend: 'redis', outcome: 'not-applied', transient: false });
-      const { message } = result.error as LockBackendError;
+    it.each([0, 10_000])('fails the acquisition without a retry, with a wait of %d ms', async (wait) => {
+      const acquire = jest.spyOn(locks.backend, 'acquire');
+      const error: unknown = await locks.acquire('k', { wait }).catch((thrown: unknown) => thrown);
+      expect(error).toBeInstanceOf(LockBackendError);
+      expect(error).toMatchObject({ key: 'k', backend: 'redis', outcome: 'not-applied', transient: false });
+      const { message } = error as LockBackendError;
       expect(message).toContain(`key of this lock holds a ${type},`);
       expect(message).toMatch(/`prefix` or `keyOf`/);
-      expect(result.tookMs).toBeLessThan(ROUND_TRIPS_MS + delayMs);
+      expect(acquire).toHaveBeenCalledTimes(1);
     });
 
     it('is not mistaken for a held lock', async () => {

@@ -7,7 +7,6 @@ import { pollUntil } from '../../support/timing/poll-until.js';
 import { COUNTER_SCRIPT, runCountersAndReaders, READER_SCRIPT } from '../../support/processes/counter-processes.js';
 import { assertInTime, retryOnStall } from '../../support/timing/retry-on-stall.js';
 import { timeoutForRounds, oneInQuickRun, rounds } from '../../support/rounds.js';
-import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import {
   SQL_BACKEND_NAMES,
   SQL_BACKEND_FIXTURES,
@@ -198,12 +197,11 @@ describe.each(SQL_BACKEND_NAMES)('%s: shared locks', (name) => {
     await untilReadersBlocked(otherBackend!, key);
     expect(await reader.admits?.()).toBe(false);
     await reader.release({ used: 1 });
-    const since = performance.now();
-    const { delayMs } = await withSchedulerDelay(async () => {
-      const locks = new Locker(otherBackend!);
-      await locks.using(key, { ...SHARED, wait: '10s' }, () => undefined);
-    });
-    expect(performance.now() - since).toBeLessThan(2_500 + 3 * delayMs);
+    const waiting = new Locker(otherBackend!).using(key, { ...SHARED, wait: '10s' }, () => undefined);
+    // The extra time covers the rounding of the marker and of the timer.
+    await sleep(2_000 + 5);
+    await (await acquireOrFail(backend!, { key, ...SHARED })).release({ used: 1 });
+    await waiting;
   });
 
   it('admits readers immediately when a waiting writer shuts down', async () => {

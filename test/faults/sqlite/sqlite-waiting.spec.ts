@@ -2,13 +2,10 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { WakeFiles } from '../../../lib/backends/sql/sqlite/wake-files.js';
-import { Contender } from '../../support/processes/contender.js';
-import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import { SQLITE_ENGINES } from '../../support/clients/sqlite-engines.js';
 import { LockFile, acquireOrFail, createAcquireRequest } from '../../support/fixtures/sqlite-lock-file.js';
 
 describe.each(SQLITE_ENGINES)('sqlite on %s: waking waiters', (engine) => {
-  const ROUNDS = 200;
   let file: LockFile;
 
   beforeEach(async () => {
@@ -16,27 +13,6 @@ describe.each(SQLITE_ENGINES)('sqlite on %s: waking waiters', (engine) => {
   });
 
   afterEach(() => file.remove());
-
-  it(`wakes a waiter in another process whenever the release happens, ${ROUNDS} times`, async () => {
-    const [holder, waiter] = await Promise.all([Contender.start(file.url), Contender.start(file.url)]);
-    const waited: number[] = [];
-    const { delayMs } = await withSchedulerDelay(async () => {
-      for (let round = 0; round < ROUNDS; round++) {
-        await holder.acquire('order', { lease: 60_000, wait: 5_000 });
-        const waiting = waiter.acquire('order', { lease: 60_000, wait: 5_000 });
-        // Varies the release: before the waiter's attempt, between the attempt and its wait marker, or after both.
-        await sleep((round % 8) / 2);
-        await holder.release();
-        const releasedAt = performance.now();
-        await waiting;
-        waited.push(performance.now() - releasedAt);
-        await waiter.release();
-      }
-    });
-    await Promise.all([holder.kill(), waiter.kill()]);
-    // Without a notification, a waiter polls after about a second, and never before 750 ms.
-    expect(Math.max(...waited)).toBeLessThan(500 + delayMs);
-  }, 60_000);
 
   it('lets a waiter go first after a release that finds its wait marker', async () => {
     const [releaser, other] = [file.open(), file.open()];

@@ -30,7 +30,7 @@ describe('needsBuild()', () => {
   it('builds for a selection only if one of its specs needs it', () => {
     const inProcess = ['test/unit/core/clock.spec.ts', 'test/integration/fencing/fenced-update.spec.ts'];
     expect(needsBuild(inProcess)).toBe(false);
-    expect(needsBuild([...inProcess, 'test/faults/killed-holder.spec.ts'])).toBe(true);
+    expect(needsBuild([...inProcess, 'test/faults/killed-holder.timing.spec.ts'])).toBe(true);
   });
 
   it('can rely on Jest to map every entry point to the sources', () => {
