@@ -4,6 +4,7 @@ import type { LeaseSet } from '../core/lease/lease-set.js';
 import type { Lease } from '../core/lease/lease.js';
 import type { Claim } from '../core/recipes/claims/claim.js';
 import { adaptClient } from './clients/adapt-client.js';
+import { hasSessionCommitted } from './clients/mongodb/late-operations.js';
 import { runOnMongoose } from './clients/mongodb/mongoose.client.js';
 import { clientScopes } from './transaction/scope/current-transaction.js';
 import { runFenced } from './transaction/retry-loop.js';
@@ -13,7 +14,8 @@ import {
   type FencedTransactionOptions,
   isTransactionClient,
 } from './transaction/client/transaction-client.js';
-import { encloses } from './transaction/scope/transaction-scopes.js';
+import { encloses, WHO_JOINS } from './transaction/scope/transaction-scopes.js';
+import { UnitOfWork } from './transaction/scope/unit-of-work.js';
 
 type Work<Tx, T> = (tx: Tx) => Promise<T>;
 
@@ -65,11 +67,23 @@ export async function fencedTransaction<Tx, T>(
   if (isNested || client.isInTransaction?.(outer?.tx)) {
     throw new LockUsageError(
       'A transaction is already open on this client. The lock would be released before the outer transaction commits, so the next ' +
-        'holder would not see its writes. Remove the outer transaction, or remove `transaction` from the inner method.',
+        'holder would not see its writes. Remove the outer transaction, or remove `transaction` from the inner method. ' +
+        WHO_JOINS,
     );
   }
-  const runWork = (tx: Tx): Promise<T> => clientScopes.run(client.client, tx, () => work(tx), lease);
-  return await ('query' in client
-    ? runFenced(adaptClient(client), lease, options, runWork)
-    : runOnMongoose(client, lease, options, runWork));
+  const attempt: { unit?: UnitOfWork; tx?: Tx; hasCommitted?: boolean } = {};
+  const runWork = (tx: Tx): Promise<T> => {
+    // The client may retry its callback.
+    void attempt.unit?.settle(false);
+    attempt.tx = tx;
+    attempt.unit = new UnitOfWork(lease, { client: client.client, table: options.table });
+    return clientScopes.run(client.client, tx, () => work(tx), attempt.unit);
+  };
+  try {
+    return await ('query' in client
+      ? runFenced(adaptClient(client), lease, options, runWork, () => (attempt.hasCommitted = true))
+      : runOnMongoose(client, lease, options, runWork));
+  } finally {
+    await attempt.unit?.settle(attempt.hasCommitted ?? hasSessionCommitted(attempt.tx));
+  }
 }

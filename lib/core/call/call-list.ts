@@ -61,5 +61,6 @@ export class CallList {
       queue.rejectWaiters(error, (call) => call.isStopped || revokedKeys.has(queue.storeKey));
     }
     for (const lease of leases) lease.revoke('shutdown');
+    for (const call of calls) call.endExtension();
   }
 }

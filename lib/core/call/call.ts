@@ -24,6 +24,7 @@ export class Call implements Caller, FifoEntry<Call> {
   readonly leases: OwnLease[] = [];
   /** Counts the acquisition, the leases that block a key, and the releases in flight. */
   #pendingWork = 1;
+  #isExtended = false;
   #ended: Promise<void> | undefined;
   #resolveEnded: (() => void) | undefined;
   readonly #observed: ObservedCall | undefined;
@@ -100,6 +101,19 @@ export class Call implements Caller, FifoEntry<Call> {
     this.list.remove(this);
     this.held = this.awaitedLease = undefined;
     this.#resolveEnded?.();
+  }
+
+  extend(): void {
+    if (this.#pendingWork > 0 && !this.isStopped && !this.#isExtended) {
+      this.#isExtended = true;
+      this.startWork();
+    }
+  }
+
+  endExtension(): void {
+    if (!this.#isExtended) return;
+    this.#isExtended = false;
+    this.endWork();
   }
 
   /** Only for a call that is still in the list. The promise is created on demand, because only shutdown needs it. */

@@ -51,6 +51,9 @@ export interface Caller {
   /** Keeps the call running until a matching `endWork`, for example while a release is in flight. */
   startWork(): void;
   endWork(): void;
+  /** Keeps a running call in its Locker's list until {@link endExtension} is called, or shutdown stops the call. */
+  extend(): void;
+  endExtension(): void;
 }
 
 /** A call that is waiting for one key. */

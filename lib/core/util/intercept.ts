@@ -7,6 +7,7 @@ export type Interceptor = (args: unknown[], proceed: Method, self: unknown) => u
 
 interface Patch {
   readonly target: object;
+  readonly method: Method;
   readonly wrapper: Method;
   interceptor: Interceptor | undefined;
 }
@@ -31,6 +32,12 @@ export function intercept(target: object, name: string, interceptor: Interceptor
   };
 }
 
+/** Returns the method behind a wrapper of {@link intercept}, or else the value itself. */
+export function getOriginal(method: unknown): unknown {
+  const patch = (Object(method) as { [PATCH]?: Patch })[PATCH];
+  return patch && patch.wrapper === method ? patch.method : method;
+}
+
 function install(target: object, name: string, method: Method): Patch {
   const prototype = Object.getPrototypeOf(target) as Record<string, Method | undefined> | null;
   // A tracer or a test may change the prototype later.
@@ -40,7 +47,7 @@ function install(target: object, name: string, method: Method): Patch {
     if (!patch.interceptor) return Reflect.apply(original, this, args);
     return patch.interceptor(args, (...values) => Reflect.apply(original, this, values), this);
   }
-  const patch: Patch = { target, wrapper, interceptor: undefined };
+  const patch: Patch = { target, method, wrapper, interceptor: undefined };
   wrapper[PATCH] = patch;
   // Keeps the members of a test's spy visible.
   if (Object.keys(method).length > 0) Object.setPrototypeOf(wrapper, method);

@@ -5,6 +5,7 @@ import type { LeaseSet } from '../../core/lease/lease-set.js';
 import { isObject } from '../../core/util/is-object.js';
 import { getFields } from '../check/result-rows.js';
 import { hasMethods } from '../transaction/client/transaction-client.js';
+import type { TransactionTarget } from '../transaction/scope/unit-of-work.js';
 import { isInMikroOrmTransaction } from './mikro-orm/mikro-orm.client.js';
 import { isInMongooseTransaction, isMongooseConnection, trackMongooseTransactions } from './mongodb/mongoose.client.js';
 import { isTransactionHost, separateTransactions } from './nestjs-cls/cls.host.js';
@@ -24,6 +25,7 @@ export interface TransactionSource {
     callback: () => Promise<unknown>,
     usedBy?: string,
   ): Promise<unknown>;
+  getTarget(): TransactionTarget;
   readonly isInTransaction: TransactionProbe;
   /** Whether the queries of this client join its transactions by themselves. */
   joins?(client: unknown): boolean;

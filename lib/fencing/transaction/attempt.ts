@@ -34,7 +34,7 @@ export class TransactionAttempt<Tx, T> {
   ) {}
 
   /** Returns the result of the callback only if the transaction has committed under the lease. */
-  async execute(): Promise<T> {
+  async execute(onCommit: () => void): Promise<T> {
     try {
       const { result, fences, monitor } = await this.#runTransaction();
       const decision = decideCommit(monitor);
@@ -43,6 +43,8 @@ export class TransactionAttempt<Tx, T> {
       if (!monitor.hasCommitted) throw createEndedError();
       return result;
     } finally {
+      // A hook of the client can fail the call after COMMIT.
+      if (this.#runner?.monitor.hasCommitted) onCommit();
       this.#runner?.finish();
     }
   }

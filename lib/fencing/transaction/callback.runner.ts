@@ -18,7 +18,7 @@ export class CallbackRunner<Tx> {
   constructor(
     private readonly adapted: AdaptedClient<Tx>,
     private readonly tx: Tx,
-    private readonly monitor: StatementMonitor,
+    readonly monitor: StatementMonitor,
     private readonly lease: Lease | LeaseSet,
   ) {}
 

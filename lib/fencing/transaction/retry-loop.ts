@@ -17,6 +17,7 @@ export async function runFenced<Tx, T>(
   lease: Lease | LeaseSet,
   options: FencedTransactionOptions,
   work: (tx: Tx) => Promise<T>,
+  onCommit: () => void,
 ): Promise<T> {
   const { decodeError } = adapted.adapter;
   const toLockError = (error: unknown, { engine }: Pick<Dialect, 'engine'>): unknown =>
@@ -32,7 +33,7 @@ export async function runFenced<Tx, T>(
     const statements = dialect.createStatements(table, listFences(lease, options.tick), getTimeoutMs(lease));
     const transaction = new TransactionAttempt(adapted, dialect, statements, lease, work);
     try {
-      return await transaction.execute();
+      return await transaction.execute(onCommit);
     } catch (error) {
       if (transaction.hasPassedCheck) throw error;
       const isConflict = diagnoseFenceError(dialect.engine, decodeError(error)).kind === 'conflict';

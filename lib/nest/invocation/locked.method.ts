@@ -1,11 +1,12 @@
 import { callJob } from './job.method.js';
 import { getHandlerContext, runWithoutHandlerContext } from './handler-context.js';
 import { lockPromise, lockObservable, type RunUnderLock, type StreamingOptions } from '../results/locked-result.js';
-import { getBoundLocker, getBoundTransactionRunner, warnIfInTransaction } from './lock.binding.js';
+import { getBoundLocker, warnIfInTransaction } from './lock.binding.js';
 import { LockUsageError } from '../../core/contract/errors.js';
-import type { LockCallback, LockedMethod, Method } from '../metadata/method.description.js';
+import type { LockedMethod, Method } from '../metadata/method.description.js';
 import { isAsyncGenerator, isObservableResult, getStream } from '../results/result.kind.js';
 import { promiseOrObservable } from '../results/undeclared-result.js';
+import { TransactionalCall } from './transactional.call.js';
 
 /** Handles one call of a `@Locked` method. */
 export function callLocked(locked: LockedMethod, method: Method, self: unknown, args: unknown[]): unknown {
@@ -16,25 +17,34 @@ export function callLocked(locked: LockedMethod, method: Method, self: unknown, 
     ? () => runWithoutHandlerContext(() => Reflect.apply(method, self, args))
     : () => Reflect.apply(method, self, args);
   const invoke = rule.dataSource === undefined ? call : async () => requireCompleteResult(name, await call());
-  if (rule.job) return callJob(locked, rule.job, self, withTransaction(locked, self, invoke));
+  const createTransaction = () =>
+    rule.dataSource === undefined ? undefined : new TransactionalCall(locked, rule.dataSource, self);
+  if (rule.job) {
+    const transaction = createTransaction();
+    const ticking = callJob(locked, rule.job, self, transaction?.begin(invoke) ?? invoke);
+    return transaction?.finish(ticking) ?? ticking;
+  }
   const runUnderLock: RunUnderLock = (body, unsubscribeSignal) => {
     const locker = getBoundLocker(self, rule.backendName, name);
     const signal =
       unsubscribeSignal && disconnectSignal
         ? AbortSignal.any([unsubscribeSignal, disconnectSignal])
         : (unsubscribeSignal ?? disconnectSignal);
+    const transaction = createTransaction();
     if (context?.delivery) {
-      return context.delivery.run({
+      const handling = context.delivery.run({
         ...rule.describeCall(locker, { signal, args, self }, () => locked.resolveKeys(self, args)),
         handler: name,
         body,
-        wrap: (callback) => withTransaction(locked, self, callback),
+        wrap: (callback) => transaction?.begin(callback) ?? callback,
       });
+      return transaction?.finish(handling) ?? handling;
     }
     const keys = locked.resolveKeys(self, args);
-    // A method with `transaction` needs no warning, because starting its transaction inside another one throws.
-    if (rule.dataSource === undefined) warnIfInTransaction(self, name, () => rule.isReentrant(locker, keys));
-    return rule.run(locker, keys, { signal, args, self }, withTransaction(locked, self, body));
+    const details = { signal, args, self };
+    if (transaction) return transaction.run(locker, keys, (work) => rule.run(locker, keys, details, work), body);
+    warnIfInTransaction(self, name, () => rule.isReentrant(locker, keys));
+    return rule.run(locker, keys, details, body);
   };
   // With a transaction, the result is returned after COMMIT, so the lock must not wait for the client to read the
   // result.
@@ -48,17 +58,6 @@ export function callLocked(locked: LockedMethod, method: Method, self: unknown, 
   const asObservable = () => lockObservable(runUnderLock, invoke, streaming);
   if (locked.returns === 'promise') return asPromise();
   return locked.returns === 'observable' ? asObservable() : promiseOrObservable(asPromise, asObservable);
-}
-
-/** Wraps `body` in the method's transaction, if it has one. The caller runs the returned callback under the lock. */
-function withTransaction(
-  { rule: { dataSource }, name }: LockedMethod,
-  self: unknown,
-  body: LockCallback,
-): LockCallback {
-  if (dataSource === undefined) return body;
-  const transactions = getBoundTransactionRunner(self, name);
-  return (held) => transactions.run(dataSource, held, async () => await body(held), self, name);
 }
 
 /**

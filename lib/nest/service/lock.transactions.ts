@@ -20,6 +20,7 @@ import { getHooks } from '../../fencing/transaction/client/client-adapter.js';
 import { clientScopes } from '../../fencing/transaction/scope/current-transaction.js';
 import { findFenceTableProblem } from '../../fencing/transaction/dialect/startup-check.js';
 import { type AnyTransactionClient, isTransactionClient } from '../../fencing/transaction/client/transaction-client.js';
+import type { TransactionTarget } from '../../fencing/transaction/scope/unit-of-work.js';
 import { UsageCheck } from '../../fencing/transaction/scope/usage.check.js';
 import type { LeaseOrSet } from '../metadata/lock.rule.js';
 import type { LockModuleOptions } from './lock.options.js';
@@ -37,10 +38,11 @@ export interface TransactionRunner {
   run(
     dataSource: string,
     held: LeaseOrSet,
-    callback: () => unknown,
+    callback: () => Promise<unknown>,
     instance?: unknown,
     usedBy?: string,
   ): Promise<unknown>;
+  getTarget(dataSource: string, usedBy: string): Promise<TransactionTarget>;
   /** @throws LockOptionsError if the application has no such data source. The message names the method `usedBy`. */
   checkDataSource(dataSource: string, usedBy: string): Promise<void>;
   /**
@@ -75,6 +77,7 @@ export class ApplicationTransactionRunner implements TransactionRunner, OnApplic
       const usage = new UsageCheck();
       const { canBypass } = getHooks(client);
       this.#addSource(name, {
+        getTarget: () => ({ client: client.client }),
         isInTransaction: () => client.isInTransaction?.() === true,
         run: (held, tick, callback, usedBy) =>
           fencedTransaction(client, held, { tick }, (tx) =>
@@ -95,17 +98,20 @@ export class ApplicationTransactionRunner implements TransactionRunner, OnApplic
   async run(
     dataSource: string,
     held: LeaseOrSet,
-    callback: () => unknown,
+    callback: () => Promise<unknown>,
     instance?: unknown,
     usedBy?: string,
   ): Promise<unknown> {
-    const source = await this.#getSource(dataSource, '@Locked');
+    const source = this.#sources.get(dataSource) ?? (await this.#getSource(dataSource, '@Locked'));
     const tick = getTick(held);
-    const run = () =>
-      source.run(held, tick === undefined ? undefined : new Date(tick), async () => await callback(), usedBy);
+    const run = () => source.run(held, tick === undefined ? undefined : new Date(tick), callback, usedBy);
     const em = this.#mikroOrmManagers.get(dataSource);
     const injected = em && findInjectedManager(instance, em, (value) => this.#scopedProviders.has(value));
     return await (injected ? runWithManager(em, injected, run) : run());
+  }
+
+  async getTarget(dataSource: string, usedBy: string): Promise<TransactionTarget> {
+    return (await this.#getSource(dataSource, usedBy)).getTarget();
   }
 
   async checkDataSource(dataSource: string, usedBy: string): Promise<void> {

@@ -1,5 +1,6 @@
 import { LockUsageError } from '../../core/contract/errors.js';
 import { encloses, fakeScopes } from '../../fencing/transaction/scope/transaction-scopes.js';
+import { type TransactionTarget, UnitOfWork } from '../../fencing/transaction/scope/unit-of-work.js';
 import type { LeaseOrSet } from '../../nest/metadata/lock.rule.js';
 import type { TransactionRunner } from '../../nest/service/lock.transactions.js';
 
@@ -8,17 +9,24 @@ import type { TransactionRunner } from '../../nest/service/lock.transactions.js'
  * with `insideTransaction()`.
  */
 export class FakeTransactionRunner implements TransactionRunner {
-  async run(dataSource: string, held: LeaseOrSet, callback: () => unknown): Promise<unknown> {
+  async run(dataSource: string, held: LeaseOrSet, callback: () => Promise<unknown>): Promise<unknown> {
     if (fakeScopes.listOpen().some((scope) => scope.client === dataSource && encloses(scope, held))) {
       throw new LockUsageError(
         'A transaction is already open on this DataSource, and a locked transaction cannot be nested in it. ' +
           'Use currentTransaction() in the inner method.',
       );
     }
-    const result = await fakeScopes.run(dataSource, undefined, async () => await callback(), held);
-    // A real transaction checks the lease before it commits.
-    held.assertHeld();
-    return result;
+    const unit = new UnitOfWork(held, { client: dataSource });
+    return await unit.complete(async () => {
+      const result = await fakeScopes.run(dataSource, undefined, callback, unit);
+      // A real transaction checks the lease before it commits.
+      held.assertHeld();
+      return result;
+    });
+  }
+
+  getTarget(dataSource: string): Promise<TransactionTarget> {
+    return Promise.resolve({ client: dataSource });
   }
 
   checkDataSource(): Promise<void> {

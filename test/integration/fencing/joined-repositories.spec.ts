@@ -319,14 +319,18 @@ describe.each(FIXTURE_ENGINES)("TypeORM's repositories in a fenced transaction o
     expect(warnings).toEqual([expect.stringMatching(/Shop\.sell\d+ .*event handler.*unsafe.*emitAsync/)]);
   });
 
-  it.each([undefined, 'results'])('cause no warning for a cached read, with the table name %s', async (tableName) => {
-    const source = await fixture.open({ cache: tableName === undefined ? true : { tableName } });
-    const table = source.driver.escape(tableName ?? 'query-result-cache');
-    const columns = 'identifier text, time bigint, duration int, query text, result text';
-    await fixture.createTable(`CREATE TABLE ${table} (${columns})`, table);
-    await run(() => source.manager.find(Stock, { where: { id }, cache: true }), {}, source);
-    expect([await source.query(`SELECT 1 AS one FROM ${table}`), warnings]).toEqual([[{ one: 1 }], []]);
-  });
+  it.each([undefined, 'results'])(
+    'neither fill the cache nor warn about clearing it, with the table name %s',
+    async (tableName) => {
+      const source = await fixture.open({ cache: tableName === undefined ? true : { tableName } });
+      const table = source.driver.escape(tableName ?? 'query-result-cache');
+      const columns = 'identifier text, time bigint, duration int, query text, result text';
+      await fixture.createTable(`CREATE TABLE ${table} (${columns})`, table);
+      await run(() => source.manager.find(Stock, { where: { id }, cache: true }), {}, source);
+      await run(() => source.queryResultCache!.remove(['other']), {}, source);
+      expect([await source.query(`SELECT 1 AS one FROM ${table}`), warnings]).toEqual([[], []]);
+    },
+  );
 
   it('warn about a write during the rollback', async () => {
     const gate = new Gate();

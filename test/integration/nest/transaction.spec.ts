@@ -165,7 +165,7 @@ describe('@Locked with transaction', () => {
   it('rejects a call inside another transaction on the same data source, and explains why', async () => {
     await expect(app.get(Shop).nested()).rejects.toMatchObject({
       code: 'LOCK_USAGE',
-      message: expect.stringMatching(/already open on this DataSource.*currentTransaction/s),
+      message: expect.stringMatching(/already open.*Shop\.sell cannot join.*sku:a.*Add that key/s),
     });
     expect(await getStock('a')).toBe(10);
   });

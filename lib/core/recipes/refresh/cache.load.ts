@@ -5,6 +5,7 @@ import { isLockError } from '../../contract/errors.js';
 import type { InternalLease } from '../../lease/internal-lease.js';
 import type { Settings } from '../../contract/options.js';
 import type { CacheEntry, CacheSnapshot } from './cache.entry.js';
+import type { LoadMarker } from './enclosing-loads.js';
 
 /** After these lock errors, the value is loaded without the lock. A duplicate load is wasteful but harmless. */
 const LOCK_UNAVAILABLE_CODES = new Set(['LOCK_BACKEND', 'LOCK_BUSY', 'LOCK_TIMEOUT', 'LOCK_QUOTA']);
@@ -17,6 +18,9 @@ export interface LoadResult {
 
 /** One attempt to get a newer value. All concurrent callers in this process share its result. */
 export class CacheLoad {
+  readonly marker: LoadMarker = { isRunning: true, sources: new Set() };
+  /** Whether the value or the error may come from writes that have not committed. */
+  isPrivate = false;
   #isReplaced = false;
 
   constructor(
@@ -67,13 +71,13 @@ export class CacheLoad {
   async #loadWithoutLock(): Promise<LoadResult> {
     const snapshot = this.initial.state === 'unknown' ? this.initial : await this.entry.readLatest();
     if (this.#hasNewValue(snapshot)) return { value: snapshot.value, isCached: true };
-    return await this.#writeToCache(await this.work(), snapshot);
+    return await this.#writeToCache(await this.#load(), snapshot);
   }
 
   async #loadWithLock(lease: InternalLease, snapshot: CacheSnapshot): Promise<LoadResult> {
     // Skips the write if the cache is failing, because it would only delay the callers.
     if (snapshot.state !== 'unknown') await this.entry.markLoading(snapshot);
-    const value = await runWithLeases(this.locker, [lease], this.work);
+    const value = await runWithLeases(this.locker, [lease], () => this.#load());
     try {
       lease.assertHeld();
     } catch {
@@ -83,8 +87,16 @@ export class CacheLoad {
     return await this.#writeToCache(value, snapshot);
   }
 
+  async #load(): Promise<unknown> {
+    try {
+      return await this.work();
+    } finally {
+      this.isPrivate = [...this.marker.sources].some(({ state }) => state !== 'committed');
+    }
+  }
+
   async #writeToCache(value: unknown, snapshot: CacheSnapshot): Promise<LoadResult> {
-    const shouldWrite = value !== undefined && snapshot.state !== 'unknown' && !this.#isReplaced;
+    const shouldWrite = value !== undefined && snapshot.state !== 'unknown' && !this.#isReplaced && !this.isPrivate;
     return { value, isCached: shouldWrite && (await this.entry.write(value, snapshot)) };
   }
 

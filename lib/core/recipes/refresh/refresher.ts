@@ -11,10 +11,10 @@
  * - A holder that has lost its lease returns its value but does not cache it, so it does not overwrite a newer value.
  * - A process that is frozen between requests (AWS Lambda) cannot finish a load in the background. If the process
  *   paused during a load, the next caller therefore starts a new load and waits for it, even if it has a stale value.
+ * - The outcome of a load that may have seen uncommitted writes is neither cached nor shared.
  * - A caller's signal cancels only that caller's wait, never the shared load.
  */
 
-import { AsyncLocalStorage } from 'node:async_hooks';
 import type { LockerContext } from '../../lease/context.js';
 import { detached } from '../../lease/current-lease.js';
 import { driftMs, marginMs } from '../../contract/deadline.js';
@@ -29,6 +29,7 @@ import { type CacheAccess, CacheEntry, isUsable, METADATA_SUFFIX } from './cache
 import { findStores } from './cache.stores.js';
 import { CacheWatchdog } from './cache.watchdog.js';
 import { CacheLoad, type LoadResult } from './cache.load.js';
+import { enclosingLoads } from './enclosing-loads.js';
 import { PauseDetector } from './pause.detector.js';
 import { raceWithSignal } from './race-with-signal.js';
 import type { RefreshCache } from './refresh.cache.js';
@@ -51,15 +52,9 @@ const MAX_INTERRUPTED_KEYS = 1_000;
 
 /** A load in flight. */
 interface RunningLoad {
-  /** Stands for the load in async contexts, which may outlive it and must not keep its value alive. */
-  readonly marker: LoadMarker;
   readonly cacheLoad: CacheLoad;
   readonly pauses: PauseDetector;
   result: Promise<LoadResult>;
-}
-
-interface LoadMarker {
-  isRunning: boolean;
 }
 
 /** This process's state for one cache. */
@@ -83,8 +78,6 @@ export class Refresher {
   /** The lock keys whose last load was interrupted by a pause, and cached nothing. */
   readonly #interrupted = new Set<string>();
   readonly #unsharedKeys = new UnsharedKeys();
-  /** The loads whose callbacks enclose the current async context. */
-  readonly #enclosingLoads = new AsyncLocalStorage<readonly LoadMarker[]>();
 
   constructor(
     private readonly context: LockerContext,
@@ -167,14 +160,16 @@ export class Refresher {
   ): Promise<LoadResult> {
     const existing = loadRequest.running.get(loadRequest.key);
     if (!existing) return await this.#startLoad(loadRequest);
-    if (this.#enclosingLoads.getStore()?.includes(existing.marker)) {
+    if (enclosingLoads.getStore()?.includes(existing.cacheLoad.marker)) {
       throw new LockUsageError(
         'The load function of refresh() called refresh() for the same key, so it would wait for itself. Remove the recursive call.',
         errorContext,
       );
     }
     // A load from before a pause may return data that is older than the value that has just expired.
-    return await (existing.pauses.hasPaused() ? this.#startLoad(loadRequest) : existing.result);
+    if (existing.pauses.hasPaused()) return await this.#startLoad(loadRequest);
+    await Promise.allSettled([existing.result]);
+    return await (existing.cacheLoad.isPrivate ? this.#joinOrStartLoad(loadRequest, errorContext) : existing.result);
   }
 
   /** Starts a load, which replaces any interrupted load of the same value. */
@@ -183,14 +178,15 @@ export class Refresher {
     const { leaseMs } = settings;
     // No lease survives a longer pause.
     const pauses = new PauseDetector(this.context.clock, leaseMs - driftMs(leaseMs) - marginMs(leaseMs));
-    const marker = { isRunning: true };
-    const enclosing = this.#enclosingLoads.getStore()?.filter(({ isRunning }) => isRunning) ?? [];
-    const runningLoad = { marker, cacheLoad, pauses } as RunningLoad;
+    const { marker } = cacheLoad;
+    const enclosing = enclosingLoads.getStore()?.filter(({ isRunning }) => isRunning) ?? [];
+    const runningLoad = { cacheLoad, pauses } as RunningLoad;
     let result: LoadResult | undefined;
-    runningLoad.result = this.#enclosingLoads
+    runningLoad.result = enclosingLoads
       .run([...enclosing, marker], async () => (result = await load()))
       .finally(() => {
         marker.isRunning = false;
+        marker.sources.clear();
         pauses.stop();
         if (running.get(key) !== runningLoad) return;
         running.delete(key);
@@ -211,7 +207,7 @@ export class Refresher {
   async #reload(loadRequest: LoadRequest): Promise<LoadResult | undefined> {
     const { lockKey, settings } = loadRequest;
     try {
-      const result = await detached(() => this.#enclosingLoads.run([], () => this.#startLoad(loadRequest)));
+      const result = await detached(() => enclosingLoads.run([], () => this.#startLoad(loadRequest)));
       if (!result.isCached) this.#startCooldown(lockKey);
       return result;
     } catch (error) {

@@ -7,12 +7,13 @@ import type { Claim } from '../../../core/recipes/claims/claim.js';
 import { exponentialDelay, jittered, sleep } from '../../../core/util/retry.js';
 import type { FencingToken } from '../../check/fencing-token.js';
 import { toFencingTokens } from '../../check/to-fencing-tokens.js';
+import { UnitOfWork } from '../../transaction/scope/unit-of-work.js';
 import { toTransactionLease } from '../../transaction/to-transaction-lease.js';
 import { getTimeoutMs } from '../../transaction/transaction-leases.js';
 import { createAbortCheck } from './aborted-transaction.js';
 import { getDb, isMongooseConnection, type MongodbDatabase, type MongooseConnection } from './database.js';
 import { createFenceCollection, type FenceCheckOptions, getFenceCollection, raiseFences } from './fence.collection.js';
-import { startRun } from './late-operations.js';
+import { hasSessionCommitted, startRun } from './late-operations.js';
 import { explainMissingTransactions, isTransientTransactionError } from './transaction.errors.js';
 import { createTransactionScope } from './transaction.scope.js';
 
@@ -78,8 +79,11 @@ export async function fencedTransaction<T>(
   const runInScope = createTransactionScope(db, collection.namespace, fences);
   const conflicts = new ConflictWait(getTimeoutMs(lease), fences[0]);
   const runWork = createAbortCheck();
+  const attempt: { unit?: UnitOfWork; session?: ClientSession } = {};
 
-  return await runTransaction(database, db, async (session) => {
+  const runAttempt = async (session: ClientSession): Promise<T> => {
+    void attempt.unit?.settle(false);
+    const { unit } = Object.assign(attempt, { unit: new UnitOfWork(lease), session });
     const runCallback = startRun(session);
     lease.assertHeld();
     try {
@@ -89,10 +93,15 @@ export async function fencedTransaction<T>(
       throw await conflicts.handle(error);
     }
     conflicts.reset();
-    const result = await runInScope(() => runWork(session, () => runCallback(() => work(session))));
+    const result = await runInScope(() => runWork(session, () => runCallback(() => unit.run(() => work(session)))));
     lease.assertHeld();
     return result;
-  });
+  };
+  try {
+    return await runTransaction(database, db, runAttempt);
+  } finally {
+    await attempt.unit?.settle(hasSessionCommitted(attempt.session));
+  }
 }
 
 /** Mongoose's own method also resets documents after an abort, and supports `transactionAsyncLocalStorage`. */

@@ -42,6 +42,11 @@ export function isLateTask(session: ClientSession): boolean {
   return findRun(session)?.hasEnded === true;
 }
 
+/** Whether the server has confirmed the commit of the session's latest run. */
+export function hasSessionCommitted(session: unknown): boolean {
+  return latestRuns.get(session as ClientSession)?.hasCommitted === true;
+}
+
 function findRun(session: ClientSession): Run | undefined {
   return runs.getStore()?.find((run) => run.session === session);
 }

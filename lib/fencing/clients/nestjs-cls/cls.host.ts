@@ -131,6 +131,7 @@ function holdsOwnLock({ leases, users }: Origin): boolean {
 /** Such a query cannot be refused, because applications also use `txHost.tx` for work that follows a failure. */
 function warnIfRolledBack(): void {
   const failed = clientScopes.find(({ hasFailed }) => hasFailed);
+  failed?.unit?.assertInTime();
   if (!failed || failed.leases !== getLeaseScope() || failed.caller !== getCaller()) return;
   warnAtCallSite(
     "txHost.tx was used after its fenced transaction had rolled back. It is now the application's client, so a write commits, " +

@@ -6,9 +6,11 @@ import {
   adviseOnMissingTransaction,
   encloses,
   isInherited,
-  type TransactionOrigin,
+  type TransactionScope,
   TransactionScopes,
+  WHO_JOINS,
 } from '../../transaction/scope/transaction-scopes.js';
+import type { UnitOfWork } from '../../transaction/scope/unit-of-work.js';
 import { getDataSource, unwrapDataSource } from './data-source.js';
 
 /** A scope has the application's DataSource, even if the transaction runs on the dedicated SQLite connection. */
@@ -19,17 +21,17 @@ export function runInTransactionScope<T>(
   dataSource: DataSource,
   manager: EntityManager,
   work: (manager: EntityManager) => Promise<T>,
-  lease?: Lease | LeaseSet,
+  unit?: UnitOfWork,
 ): Promise<T> {
-  return scopes.run(dataSource, manager, () => work(manager), lease);
+  return scopes.run(dataSource, manager, () => work(manager), unit);
 }
 
 /**
  * Test helper that makes {@link currentTransaction} return `manager` while `work` runs. It does not start a
- * transaction. Pass the manager of a test database, or a mock.
+ * transaction. Pass the manager of a test database, or a mock. Callbacks of `afterCommit()` run if `work` resolves.
  */
 export function insideTransaction<T>(manager: EntityManager, work: () => Promise<T>): Promise<T> {
-  return runInTransactionScope(getDataSource(manager), manager, work);
+  return scopes.pretend(getDataSource(manager), manager, work);
 }
 
 /**
@@ -52,7 +54,7 @@ export function findCurrentTransaction(): EntityManager | undefined {
 }
 
 /** Returns the innermost transaction of this DataSource around the calling code, even if it has ended. */
-export function findTransactionScope(dataSource: DataSource): TransactionOrigin | undefined {
+export function findTransactionScope(dataSource: DataSource): TransactionScope<DataSource, EntityManager> | undefined {
   return scopes.find(({ client }) => client === dataSource);
 }
 
@@ -85,6 +87,7 @@ export function assertNoOpenTransaction(dataSource: DataSource, lease?: Lease | 
   if (isIndependent && queryRunner?.isTransactionActive !== true) return;
   throw new LockUsageError(
     'A transaction is already open on this DataSource. The lock would be released before the outer transaction commits, so the next ' +
-      'holder would not see its writes. Use currentTransaction() in the inner method, or remove the outer transaction.',
+      'holder would not see its writes. Use currentTransaction() in the inner method, or remove the outer transaction. ' +
+      WHO_JOINS,
   );
 }

@@ -1,21 +1,22 @@
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { LockBackendError } from '../../../core/contract/errors.js';
 import { assertKnownOptions, parseBoolean } from '../../../core/contract/option-checks.js';
-import type { InternalLease } from '../../../core/lease/internal-lease.js';
 import type { Lease } from '../../../core/lease/lease.js';
 import type { LeaseSet } from '../../../core/lease/lease-set.js';
 import type { Claim } from '../../../core/recipes/claims/claim.js';
 import { unwrapDriverError } from '../../../sql-common/diagnosis.js';
 import { toFenceError } from '../../check/fence.diagnosis.js';
+import { UnitOfWork } from '../../transaction/scope/unit-of-work.js';
 import { toTransactionLease } from '../../transaction/to-transaction-lease.js';
 import { isClosedConnection, toLostError } from '../../transaction/transaction.errors.js';
-import { getErrorContext, getTimeoutMs, hasTimeLeft, toLeaseArray } from '../../transaction/transaction-leases.js';
+import { getErrorContext, getTimeoutMs, hasTimeLeft } from '../../transaction/transaction-leases.js';
 import { assertNoOpenTransaction, runInTransactionScope } from './current-transaction.js';
 import { beginFencedTransaction } from './fenced-transaction.starter.js';
 import { unwrapDataSource } from './data-source.js';
 import { createEngineAdapter } from './engine.adapter.js';
 import { JoinedTransaction } from './joining/joined.transaction.js';
-import { QueryRouter } from './joining/query.router.js';
+import { routeQueries } from './joining/query.router.js';
+import { listEntered } from './joining/savepoint.stack.js';
 import { connectFromPool } from './pool.js';
 import { runAndCommit, type FencedTransactionOptions, type OpenTransaction } from './transaction.js';
 
@@ -89,21 +90,20 @@ export async function fencedTransaction<T>(
     progress.isCommitting = true;
     return adapter.commit(send, mayWait);
   };
-  const router = new QueryRouter(dataSource, getMethodName(lease));
+  const unit = new UnitOfWork(lease, { client: dataSource, table: options.table, joinRepositories: joins });
   try {
-    const result = await adapter.run(mayWait, async (source) => {
+    return await adapter.run(mayWait, async (source) => {
       const transaction = (progress.transaction = await beginFencedTransaction(source, adapter, lease, options));
       const { monitor, postgres } = transaction;
-      const joined = joins ? new JoinedTransaction(dataSource, monitor, engine, options.isolation) : undefined;
+      monitor.unit = unit;
+      if (joins) monitor.joined = new JoinedTransaction(dataSource, monitor, engine, options.isolation);
+      unit.listSavepoints = () => monitor.joined?.stack.listEnclosing() ?? [...monitor.nativeSavepoints];
+      routeQueries(dataSource, monitor.runner, joins);
       if (postgres) postgres.sendsInTurn = joins;
-      const runWork = (manager: EntityManager): Promise<T> =>
-        runInTransactionScope(dataSource, manager, () => router.run(joined, () => work(manager)), lease);
+      const runWork = (manager: EntityManager): Promise<T> => runInTransactionScope(dataSource, manager, work, unit);
       return await runAndCommit(transaction, runWork, { engine, sendCommit, assertHeld });
     });
-    router.end('committed');
-    return result;
   } catch (error) {
-    router.end('rolled back');
     if (isClosedRunner(error)) {
       const lost = progress.isCommitting ? undefined : toLostError(lease, error);
       if (lost) throw lost;
@@ -111,6 +111,12 @@ export async function fencedTransaction<T>(
     }
     if (progress.transaction) throw error;
     throw toFenceError(error, { engine, schema, table: options.table, typeorm: dataSource.options }, context);
+  } finally {
+    const { joined, outcome } = progress.transaction?.monitor ?? {};
+    // A late task still needs its own savepoints, but must not keep the runner alive.
+    unit.listSavepoints = joined && listEntered.bind(undefined, joined.stack.id);
+    const callbacks = unit.settle(outcome === 'committed');
+    if (callbacks) await callbacks;
   }
 }
 
@@ -120,11 +126,6 @@ function createIdleError(lease: Lease | LeaseSet, cause: unknown): LockBackendEr
       'Move slow work, such as HTTP calls, out of the transaction, or use a longer `lease`.',
     { ...getErrorContext(lease), outcome: 'not-applied', cause },
   );
-}
-
-/** Returns the name of the `@Locked` method that holds the lease. A claim has no settings. */
-function getMethodName(lease: Lease | LeaseSet): string | undefined {
-  return (toLeaseArray(lease)[0] as Partial<InternalLease> | undefined)?.settings?.method;
 }
 
 /** Only TypeORM's own errors count, because the callback may also use other sockets. */

@@ -1,5 +1,6 @@
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { systemClock } from '../../../core/util/clock.js';
+import { UnitOfWork } from '../../transaction/scope/unit-of-work.js';
 import { assertNoOpenTransaction, hasEnclosingTransaction, runInTransactionScope } from './current-transaction.js';
 import { unwrapDataSource } from './data-source.js';
 import { createEngineAdapter } from './engine.adapter.js';
@@ -33,7 +34,7 @@ export async function plainTransaction<T>(given: DataSource, work: (manager: Ent
   return await adapter.run(mayWait, async (source) =>
     runAndCommit(
       await beginTransaction(source, { connect, afterBegin: () => adapter.acquireWriteLock(mayWait) }),
-      (manager) => runInTransactionScope(dataSource, manager, work),
+      (manager) => UnitOfWork.exit(() => runInTransactionScope(dataSource, manager, work)),
       { engine: adapter.engine, sendCommit: (send) => adapter.commit(send, mayWait) },
     ),
   );

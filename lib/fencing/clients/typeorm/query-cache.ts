@@ -1,4 +1,8 @@
-import type { DataSource } from 'typeorm';
+import type { DataSource, QueryRunner } from 'typeorm';
+import { intercept, type Interceptor } from '../../../core/util/intercept.js';
+import { findTransactionScope } from './current-transaction.js';
+import { getDataSource } from './data-source.js';
+import { QueryMonitor } from './query.monitor.js';
 
 const TARGET = /^(?:INSERT INTO|UPDATE|DELETE FROM) ([^ (]+)/;
 
@@ -6,4 +10,17 @@ const TARGET = /^(?:INSERT INTO|UPDATE|DELETE FROM) ([^ (]+)/;
 export function writesQueryCache(sql: string, { options: { cache }, driver }: DataSource): boolean {
   const { tableName = 'query-result-cache' } = Object(cache) as { tableName?: string };
   return TARGET.exec(sql)?.[1]?.endsWith(driver.escape(tableName)) === true;
+}
+
+/** A cached result is older than the lock, and a result from inside a transaction may be rolled back. */
+export function bypassQueryCache({ queryResultCache: cache }: DataSource): void {
+  if (!cache) return;
+  const skipInTransaction: Interceptor = (args, proceed) => {
+    const runner = Object(args.at(-1)) as QueryRunner;
+    const unit = findTransactionScope(getDataSource(runner))?.unit;
+    const isFenced = QueryMonitor.of(runner)?.unit !== undefined;
+    return isFenced || (unit?.sharesCaller && !unit.isSettled) ? Promise.resolve() : proceed(...args);
+  };
+  intercept(cache, 'getFromCache', skipInTransaction);
+  intercept(cache, 'storeInCache', skipInTransaction);
 }

@@ -4,6 +4,10 @@ import { ContextSlot } from '../../../core/util/context-slot.js';
 import { intercept } from '../../../core/util/intercept.js';
 import { PendingWork } from '../../../core/util/pending-work.js';
 import type { SqlEngine } from '../../../sql-common/engine.js';
+import type { SavepointState } from '../../transaction/scope/commit-callbacks.js';
+import { checkQueryInside } from '../../transaction/scope/query.checks.js';
+import type { UnitOfWork } from '../../transaction/scope/unit-of-work.js';
+import { isWrite } from '../../transaction/statements/is-write.js';
 import { commitsImplicitly, controlsTransaction } from '../../transaction/statements/transaction-control.js';
 import { createEndedError, createLateQueryError } from '../../transaction/transaction.errors.js';
 import { warnAtCallSite } from '../../check/warn-at-call-site.js';
@@ -20,6 +24,16 @@ type SendCommit = (send: (sql: string) => Promise<unknown>) => Promise<unknown>;
 /** The runner whose transaction the current async context is ending. This includes TypeORM's subscribers. */
 const ending = new ContextSlot<{ runner: QueryRunner | undefined }>();
 
+/** The property of a runner that holds its monitor. */
+export const MONITOR = Symbol('monitor');
+
+/** What a transaction gains with `joinRepositories`. */
+interface Joined {
+  readonly stack: SavepointStack;
+  createRunner(): QueryRunner;
+  runNested(args: readonly unknown[]): Promise<unknown>;
+}
+
 const IMPLICIT_COMMIT =
   'With `joinRepositories`, a statement such as TRUNCATE, CREATE or ALTER would commit the fenced transaction early. ' +
   'Move it out of the transaction. Instead of clear(), which sends TRUNCATE, delete the rows.';
@@ -34,8 +48,11 @@ export class QueryMonitor {
   phase: 'begin' | 'callback' | 'before commit' | 'commit' | 'after commit' | 'rollback' = 'begin';
   /** While this is set, it collects the statements instead of the server. */
   heldBack: string[] | undefined;
-  /** Set with `joinRepositories`. */
-  savepoints: SavepointStack | undefined;
+  /** Set for a fenced transaction, once it has begun. */
+  unit: UnitOfWork | undefined;
+  joined: Joined | undefined;
+  /** TypeORM's own open savepoints, which it uses without `joinRepositories`. */
+  readonly nativeSavepoints: SavepointState[] = [];
   /** Until this is set, a subscriber or a listener could return the connection with its transaction still open. */
   mayRelease = false;
   readonly running = new PendingWork();
@@ -53,6 +70,7 @@ export class QueryMonitor {
   ) {
     this.isUnmodified = isUnmodified(runner);
     this.#send = Reflect.get(runner, 'query') as Query;
+    Reflect.set(runner, MONITOR, this);
     intercept(runner, 'query', (args) => this.query(runner, args));
     // On SQLite, TypeORM itself releases the one runner, which has no effect.
     if (fencedOn === undefined || fencedOn === 'sqlite') return;
@@ -63,6 +81,11 @@ export class QueryMonitor {
     });
   }
 
+  /** Returns the monitor of a transaction's own runner, or of a joined one. */
+  static of(runner: QueryRunner | undefined): QueryMonitor | undefined {
+    return (runner as { [MONITOR]?: QueryMonitor } | undefined)?.[MONITOR];
+  }
+
   /** Checks and sends a query of the transaction's own runner, or of a joined one. */
   async query(runner: QueryRunner, args: unknown[]): Promise<unknown> {
     const sql = String(args[0]);
@@ -71,17 +94,20 @@ export class QueryMonitor {
 
     const isEnding = ending.getStore()?.runner === this.runner;
     const isOwnCommit = isEnding && sql === 'COMMIT';
-    this.savepoints?.admit(runner);
+    this.joined?.stack.admit(runner);
     if (!isEnding) this.#assertInTime();
     if (!isOwnCommit) this.#refuseControl(runner, sql);
     if (this.#needsOpenTransaction(sql)) this.assertOpen();
+    if (this.unit && !this.outcome) checkQueryInside(this.unit, isWrite(sql));
 
     this.running.start();
     try {
       if (isOwnCommit && this.#sendCommit && !this.outcome) return await this.#commit(this.#sendCommit, args);
       if (/^ROLLBACK$/i.test(sql)) return await this.#rollBack(args);
       // Loggers and subscribers see the sender. Only the transaction's runner has a subclass's state, or knows of a release.
-      return await this.#send.apply(this.isUnmodified && !this.runner.isReleased ? runner : this.runner, args);
+      const result = await this.#send.apply(this.isUnmodified && !this.runner.isReleased ? runner : this.runner, args);
+      this.#followSavepoints(sql);
+      return result;
     } catch (error) {
       this.#recordFailure(error);
       throw error;
@@ -112,12 +138,21 @@ export class QueryMonitor {
     }
   }
 
+  #followSavepoints(sql: string): void {
+    const action = /^(SAVEPOINT|RELEASE|ROLLBACK) [A-Z ]*typeorm_/.exec(sql)?.[1];
+    if (action === 'SAVEPOINT') this.nativeSavepoints.push({ state: 'open' });
+    else if (action) {
+      const ended = this.nativeSavepoints.pop();
+      if (ended) ended.state = action === 'RELEASE' ? 'released' : 'rolled back';
+    }
+  }
+
   #recordFailure(error: unknown): void {
     this.#lastFailure = { error };
     if (!endsMysqlTransaction(error)) return;
     this.#abortedBy = this.#lastFailure;
     // The savepoints are gone too, and that error would hide this one.
-    this.savepoints?.recordFailure(error);
+    this.joined?.stack.recordFailure(error);
   }
 
   /** A rollback is always allowed, and so are the queries of subscribers once the outcome is decided. */
@@ -144,7 +179,7 @@ export class QueryMonitor {
       this.assertOpen();
     }
     if (commitsImplicitly(sql, this.fencedOn)) {
-      if (runner !== this.runner) this.savepoints?.fail(IMPLICIT_COMMIT);
+      if (runner !== this.runner) this.joined?.stack.fail(IMPLICIT_COMMIT);
       warnAtCallSite(
         'A statement such as TRUNCATE, CREATE or ALTER has committed a fenced transaction early, so its writes are neither atomic ' +
           'nor fenced. Move the statement out of the transaction, or use DELETE instead of TRUNCATE.',

@@ -1,12 +1,13 @@
 import type { DataSource, QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../../core/contract/errors.js';
 import { runWithoutCaller } from '../../../core/util/current-caller.js';
+import { getOriginal } from '../../../core/util/intercept.js';
 
 const BEGIN_HOOKS = ['beforeTransactionStart', 'afterTransactionStart', 'beforeQuery', 'afterQuery'];
 
 /** @throws LockUsageError if the DataSource returns a runner whose transaction someone else has begun */
 export function createUnusedRunner(source: DataSource): QueryRunner {
-  // The caller may be a task of an earlier transaction, whose writes on the pool cause a warning.
+  // The caller may be a task of an earlier transaction, which must not lend its connection.
   const runner = runWithoutCaller(() => source.createQueryRunner());
   if (!runner.isTransactionActive) return runner;
   throw new LockUsageError(
@@ -19,7 +20,7 @@ export function createUnusedRunner(source: DataSource): QueryRunner {
 export function isUnmodified(runner: QueryRunner): boolean {
   const isSubclass = 'query' in Object(Object.getPrototypeOf(Object.getPrototypeOf(runner)));
   const isDeclared = (name: string): boolean =>
-    !Object.hasOwn(runner, name) && String(Reflect.get(runner, name)).startsWith(`async ${name}(`);
+    !Object.hasOwn(runner, name) && String(getOriginal(Reflect.get(runner, name))).startsWith(`async ${name}(`);
   return !isSubclass && isDeclared('query') && isDeclared('startTransaction');
 }
 

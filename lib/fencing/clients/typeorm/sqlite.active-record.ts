@@ -2,7 +2,7 @@ import type { BaseEntity, DataSource } from 'typeorm';
 import { ignoreErrors } from '../../../core/util/ignore-errors.js';
 import { findOwnTransaction } from './current-transaction.js';
 import { getDataSource } from './data-source.js';
-import { QueryRouter } from './joining/query.router.js';
+import { QueryMonitor } from './query.monitor.js';
 
 /**
  * TypeORM binds Active Record classes to the DataSource that was initialised last. On the dedicated one, the queries of
@@ -25,8 +25,8 @@ export function saveActiveRecord(dataSource: DataSource): () => void {
 /** Active Record uses its caller's transaction even without `joinRepositories`. Any other write would find the file locked. */
 function followTransactions(dataSource: DataSource): DataSource {
   const getRepository = (entity: typeof BaseEntity): unknown => {
-    const manager = QueryRouter.isJoining(dataSource) ? undefined : findOwnTransaction(dataSource);
-    return (manager ?? dataSource).getRepository(entity);
+    const manager = findOwnTransaction(dataSource);
+    return (manager && !QueryMonitor.of(manager.queryRunner)?.joined ? manager : dataSource).getRepository(entity);
   };
   return Object.create(dataSource, { getRepository: { value: getRepository } }) as DataSource;
 }

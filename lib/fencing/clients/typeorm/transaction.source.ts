@@ -1,6 +1,7 @@
 import type { DataSource } from 'typeorm';
 import type { TransactionSource } from '../providers.js';
 import { findCurrentTransaction } from './current-transaction.js';
+import { unwrapDataSource } from './data-source.js';
 import { findFenceTableProblem } from './fence-table.check.js';
 import { fencedTransaction } from './fenced.transaction.js';
 
@@ -9,6 +10,7 @@ export function createTransactionSource(
   { mysqlIdleTimeout, joinRepositories }: Partial<Record<'mysqlIdleTimeout' | 'joinRepositories', boolean | undefined>>,
 ): TransactionSource {
   return {
+    getTarget: () => ({ client: unwrapDataSource(dataSource), joinRepositories }),
     run: (held, tick, callback) =>
       fencedTransaction(dataSource, held, { tick, mysqlIdleTimeout, joinRepositories }, callback),
     isInTransaction: () => findCurrentTransaction() !== undefined,

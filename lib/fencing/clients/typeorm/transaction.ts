@@ -135,6 +135,8 @@ export async function runAndCommit<T>(
   try {
     monitor.phase = 'callback';
     const result = await work(runner.manager);
+    monitor.joined?.stack.assertComplete();
+    monitor.joined?.stack.end();
     monitor.phase = 'before commit';
     if (!running.isIdle) await running.waitUntilIdle();
     monitor.assertOpen();
@@ -149,6 +151,7 @@ export async function runAndCommit<T>(
     hasSucceeded = true;
     return result;
   } finally {
+    monitor.joined?.stack.end();
     monitor.phase = 'rollback';
     if (!running.isIdle) await running.waitUntilIdle();
     if (removeGuard) await removeGuard();

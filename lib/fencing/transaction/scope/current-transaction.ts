@@ -30,10 +30,10 @@ export function currentTransaction<Client extends object>(client: Client): Trans
 
 /**
  * Test helper that makes `currentTransaction(client)` return `tx` while `work` runs. It does not start a transaction.
- * Both objects may be mocks, or the client of a test database.
+ * Both objects may be mocks, or the client of a test database. Callbacks of `afterCommit()` run if `work` resolves.
  */
 export function insideTransaction<T>(client: object, tx: object, work: () => Promise<T>): Promise<T> {
-  return clientScopes.run(unwrap(client), tx, work);
+  return clientScopes.pretend(unwrap(client), tx, work);
 }
 
 function unwrap(client: object): object {

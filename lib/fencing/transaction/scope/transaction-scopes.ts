@@ -12,6 +12,10 @@ import type { Lease } from '../../../core/lease/lease.js';
 import type { LeaseSet } from '../../../core/lease/lease-set.js';
 import { isObject } from '../../../core/util/is-object.js';
 import { toLeaseArray } from '../transaction-leases.js';
+import { UnitOfWork } from './unit-of-work.js';
+
+export const WHO_JOINS =
+  'Only a @Locked method that the owner of a fenced transaction calls can join it. Start other work in afterCommit().';
 
 /** The code that started a transaction. */
 export interface TransactionOrigin {
@@ -24,7 +28,7 @@ export interface TransactionOrigin {
  * A transaction in the current async context, linked to the transactions that enclose it. Tasks that its callback did
  * not await keep the scope, so an ended scope must keep neither its own transaction nor earlier ones alive.
  */
-class TransactionScope<Client, Tx> implements TransactionOrigin {
+export class TransactionScope<Client, Tx> implements TransactionOrigin {
   readonly leases = getLeaseScope();
   /** Whether the callback has ended, and whether it threw. */
   hasEnded = false;
@@ -39,8 +43,8 @@ class TransactionScope<Client, Tx> implements TransactionOrigin {
     public outer: TransactionScope<Client, Tx> | undefined,
     /** The transactions that were open at its start, including those of other callers, which `outer` skips. */
     public enclosing: readonly TransactionScope<Client, Tx>[],
-    /** The leases whose fences the transaction has locked, while it is open. */
-    public fenced: readonly Lease[],
+    /** Set if the transaction is fenced. */
+    readonly unit: UnitOfWork | undefined,
   ) {
     this.#tx = { deref: () => tx };
   }
@@ -55,7 +59,6 @@ class TransactionScope<Client, Tx> implements TransactionOrigin {
     this.hasEnded = true;
     if (isObject(tx) || typeof tx === 'function') this.#tx = new WeakRef(tx);
     this.enclosing = this.enclosing.filter(({ hasEnded }) => !hasEnded);
-    this.fenced = [];
   }
 }
 
@@ -84,7 +87,7 @@ export function isInherited({ leases, caller }: TransactionOrigin): boolean {
 /** Whether a new transaction under `lease` would be nested in this open one, or would wait for one of its fences. */
 export function encloses(scope: TransactionScope<unknown, unknown>, lease?: Lease | LeaseSet): boolean {
   const isFenced = ({ storeKey, token }: Lease): boolean =>
-    scope.fenced.some((other) => other.storeKey === storeKey && other.token === token);
+    scope.unit?.fenced.some((other) => other.storeKey === storeKey && other.token === token) === true;
   return !isInherited(scope) || (lease !== undefined && toLeaseArray(lease).some(isFenced));
 }
 
@@ -95,15 +98,15 @@ export class TransactionScopes<Client, Tx> {
   readonly #storage = new ContextSlot<TransactionScope<Client, Tx>>();
 
   /** Runs `work` with `tx` as the current transaction of its async context. */
-  run<T>(client: Client, tx: Tx, work: () => Promise<T>, lease?: Lease | LeaseSet): Promise<T> {
+  run<T>(client: Client, tx: Tx, work: () => Promise<T>, unit?: UnitOfWork): Promise<T> {
     // Tasks that outlive an event handler's own transaction must not find the publisher's.
     const outer = this.find((candidate) => !isInherited(candidate));
     if (outer) dropEnded(outer);
     const enclosing = this.listOpen();
     return runAsCaller(async (caller) => {
-      const scope = new TransactionScope(client, tx, caller, outer, enclosing, lease ? toLeaseArray(lease) : []);
+      const scope = new TransactionScope(client, tx, caller, outer, enclosing, unit);
       try {
-        return await this.#storage.run(scope, work);
+        return await this.#storage.run(scope, unit ? () => unit.run(work) : work);
       } catch (error) {
         scope.hasFailed = true;
         throw toRolledBackError(error);
@@ -111,6 +114,14 @@ export class TransactionScopes<Client, Tx> {
         scope.end();
       }
     });
+  }
+
+  /** Implements `insideTransaction()`. No method joins it, and no query is checked. */
+  pretend<T>(client: Client, tx: Tx, work: () => Promise<T>): Promise<T> {
+    // Under fake locks, the method's own unit decides about the callbacks.
+    if (UnitOfWork.current()?.acceptsParts) return this.run(client, tx, work);
+    const unit = new UnitOfWork();
+    return unit.complete(() => this.run(client, tx, () => unit.run(work)));
   }
 
   /** Returns the innermost matching scope, even if it has ended. */

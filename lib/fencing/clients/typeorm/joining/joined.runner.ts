@@ -1,7 +1,7 @@
 import type { DataSource, QueryRunner } from 'typeorm';
 import { isWrite } from '../../../transaction/statements/is-write.js';
 import { createLateQueryError } from '../../../transaction/transaction.errors.js';
-import type { QueryMonitor } from '../query.monitor.js';
+import { MONITOR, type QueryMonitor } from '../query.monitor.js';
 import type { SavepointStack } from './savepoint.stack.js';
 
 const NOTHING_TO_ROLL_BACK =
@@ -67,6 +67,10 @@ export class JoinedRunner {
     } finally {
       runner.#saveCount--;
     }
+  }
+
+  get [MONITOR](): QueryMonitor {
+    return this.#lender.monitor;
   }
 
   get dataSource(): DataSource {

@@ -1,11 +1,16 @@
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { intercept, type Interceptor, type Method } from '../../../../core/util/intercept.js';
 import type { SqlEngine } from '../../../../sql-common/engine.js';
+import { reportMistake } from '../../../transaction/scope/query.checks.js';
 import { createLateQueryError } from '../../../transaction/transaction.errors.js';
 import type { QueryMonitor } from '../query.monitor.js';
 import { isAtLeast, readIsolation } from './isolation-level.js';
 import { JoinedRunner, type Lender } from './joined.runner.js';
-import { SavepointStack } from './savepoint.stack.js';
+import { callbackRunners, SavepointStack } from './savepoint.stack.js';
+
+const COMMIT_SUBSCRIBER =
+  'began a nested transaction on a data source with a commit subscriber. With `joinRepositories` it is a savepoint, so a ' +
+  'subscriber that waits for the commit of its query runner never fires. Publish with afterCommit() instead.';
 
 /** A fenced transaction that lends its connection to further query runners. */
 export class JoinedTransaction implements Lender {
@@ -21,7 +26,7 @@ export class JoinedTransaction implements Lender {
   ) {
     const root = monitor.runner;
     const stack = new SavepointStack(monitor.running, (runner, sql) => monitor.query(runner, [sql]));
-    this.stack = monitor.savepoints = stack;
+    this.stack = stack;
     this.#stream = root.stream.bind(root);
     const untilEnd =
       (handle: (args: unknown[]) => Promise<unknown> | false): Interceptor =>
@@ -42,6 +47,7 @@ export class JoinedTransaction implements Lender {
   /** Implements `EntityManager.transaction()`. Each call gets its own runner, so that overlapping calls can be told apart. */
   async runNested(args: readonly unknown[], parent?: QueryRunner): Promise<unknown> {
     const runner = this.createRunner(parent);
+    callbackRunners.add(runner);
     const enter = (work: unknown): unknown =>
       typeof work === 'function'
         ? (manager: EntityManager) => this.stack.enter(runner, (): unknown => Reflect.apply(work, undefined, [manager]))
@@ -67,6 +73,10 @@ export class JoinedTransaction implements Lender {
   }
 
   async begin(runner: QueryRunner, parent: QueryRunner, level: string | undefined): Promise<void> {
+    const hasSubscriber = this.dataSource.subscribers.some(
+      (subscriber) => 'afterTransactionCommit' in subscriber || 'beforeTransactionCommit' in subscriber,
+    );
+    if (hasSubscriber && this.monitor.unit) reportMistake(this.monitor.unit, COMMIT_SUBSCRIBER);
     await this.stack.begin(runner, parent);
     if (level === undefined) return;
     const actual = await readIsolation(runner, this.engine, this.isolation);

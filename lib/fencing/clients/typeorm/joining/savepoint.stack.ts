@@ -9,20 +9,27 @@ import { LockUsageError } from '../../../../core/contract/errors.js';
 import { ContextSlot } from '../../../../core/util/context-slot.js';
 import { intercept, type Method } from '../../../../core/util/intercept.js';
 import type { PendingWork } from '../../../../core/util/pending-work.js';
+import type { SavepointState } from '../../../transaction/scope/commit-callbacks.js';
 import { createLateQueryError } from '../../../transaction/transaction.errors.js';
 
 /** Refers to no runner, because a timer can keep it for long. */
-interface Savepoint {
+interface Savepoint extends SavepointState {
+  /** Identifies its stack. */
+  readonly stackId: symbol;
+  /** Whether it belongs to a callback of `transaction()`. Otherwise it encloses all code that runs while it is open. */
+  readonly hasCallback: boolean;
   readonly name: string;
   /** Whether the application has not asked for it. It is then given up if another runner needs the connection. */
   readonly isOptional: boolean;
-  state: 'open' | 'ending' | 'released' | 'rolled back';
 }
 
 /** The savepoints whose callbacks enclose the current async context. */
 const entered = new ContextSlot<readonly Savepoint[]>();
 /** The savepoint whose RELEASE or ROLLBACK the current async context is sending. This includes query subscribers. */
 const ending = new ContextSlot<Savepoint>();
+
+/** The runners of `transaction()`, until they have begun their savepoint. */
+export const callbackRunners = new WeakSet<QueryRunner>();
 
 const OVERLAP =
   'A nested transaction overlapped with another one, or with a query from outside it. With `joinRepositories`, they share ' +
@@ -38,7 +45,7 @@ export class SavepointStack {
   /** Whether the callback of the fenced transaction has ended. From then on, the QueryMonitor alone decides. */
   hasEnded = false;
   readonly #open: { readonly savepoint: Savepoint; readonly owner: QueryRunner }[] = [];
-  #begun: WeakSet<Savepoint> | undefined;
+  readonly id = Symbol('stack');
   #stream: Readable | 'opening' | undefined;
   #failure: { readonly error: unknown } | undefined;
 
@@ -53,7 +60,7 @@ export class SavepointStack {
     this.#assertUsable();
     const top = this.#open.at(-1);
     if (top?.savepoint.state === 'ending' && top.savepoint === ending.getStore()) return;
-    const context = entered.getStore()?.filter((savepoint) => this.#begun?.has(savepoint)) ?? [];
+    const context = listEntered(this.id);
     // A slower branch of a rejected `Promise.all()` must not write into the outer transaction.
     if (context.some(({ state }) => state === 'ending' || state === 'rolled back')) throw createLateQueryError();
     if (!top) return;
@@ -87,6 +94,12 @@ export class SavepointStack {
     }
   }
 
+  /** Returns the savepoints whose rollback would undo the writes of the calling code. */
+  listEnclosing(): SavepointState[] {
+    const manual = this.#open.map(({ savepoint }) => savepoint).filter(({ hasCallback }) => !hasCallback);
+    return [...listEntered(this.id), ...manual];
+  }
+
   hasSavepoint(runner: QueryRunner): boolean {
     return this.#open.some(({ owner }) => owner === runner);
   }
@@ -100,9 +113,15 @@ export class SavepointStack {
       if (isOptional) return;
       this.fail(OVERLAP);
     }
-    const savepoint: Savepoint = { name: `nestjs_locked_${this.#open.length + 1}`, isOptional, state: 'open' };
+    const hasCallback = callbackRunners.delete(owner);
+    const savepoint: Savepoint = {
+      name: `nestjs_locked_${this.#open.length + 1}`,
+      stackId: this.id,
+      hasCallback,
+      isOptional,
+      state: 'open',
+    };
     this.#open.push({ savepoint, owner });
-    (this.#begun ??= new WeakSet()).add(savepoint);
     await this.send(owner, `SAVEPOINT ${savepoint.name}`).catch((error: unknown) => this.#abort(error));
   }
 
@@ -172,6 +191,11 @@ export class SavepointStack {
     if (this.#failure) throw this.#failure.error;
     if (this.#stream === 'opening' || this.#stream?.destroyed === false) this.fail(OPEN_STREAM);
   }
+}
+
+/** Returns the savepoints of one stack whose callbacks have started the calling code. */
+export function listEntered(id: symbol): Savepoint[] {
+  return entered.getStore()?.filter(({ stackId }) => stackId === id) ?? [];
 }
 
 function discard(stream: Readable): void {

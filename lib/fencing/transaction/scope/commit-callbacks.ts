@@ -1,0 +1,52 @@
+import { detached } from '../../../core/lease/current-lease.js';
+import type { InternalLease } from '../../../core/lease/internal-lease.js';
+
+/** A savepoint around some of a transaction's work. */
+export interface SavepointState {
+  state: 'open' | 'ending' | 'released' | 'rolled back';
+}
+
+export function isUndone(savepoints: readonly SavepointState[]): boolean {
+  return savepoints.some(({ state }) => state === 'rolled back');
+}
+
+/** The callbacks of `afterCommit()` in one attempt of a transaction. They must not reject. */
+export class CommitCallbacks {
+  /** Whether a locked method calls {@link run} after its release. Otherwise that follows COMMIT. */
+  isDeferred = false;
+  #state: 'undecided' | 'committed' | 'running' | 'done' | 'discarded' = 'undecided';
+  #isDue = false;
+  #queue: { readonly callback: () => Promise<void>; readonly savepoints: readonly SavepointState[] }[] = [];
+
+  constructor(private readonly context: InternalLease['context'] | undefined) {}
+
+  add(callback: () => Promise<void>, savepoints: readonly SavepointState[]): void {
+    if (this.#state === 'discarded') return;
+    this.#queue.push({ callback, savepoints });
+    if (this.#state !== 'done') return;
+    // The call has returned, so only shutdown can wait for this one.
+    const running = detached(() => this.#runQueue());
+    void this.context?.client.background.track(running);
+  }
+
+  settle(hasCommitted: boolean): Promise<void> | undefined {
+    this.#state = hasCommitted ? 'committed' : 'discarded';
+    if (!hasCommitted) this.#queue = [];
+    // The call of a revoked job can end during COMMIT.
+    return this.isDeferred && !this.#isDue ? undefined : this.run();
+  }
+
+  run(): Promise<void> | undefined {
+    this.#isDue = true;
+    if (this.#state !== 'committed') return undefined;
+    this.#state = 'done';
+    return this.#queue.length > 0 ? this.#runQueue() : undefined;
+  }
+
+  async #runQueue(): Promise<void> {
+    this.#state = 'running';
+    for (const { callback, savepoints } of this.#queue) if (!isUndone(savepoints)) await callback();
+    this.#queue = [];
+    this.#state = 'done';
+  }
+}

@@ -1,0 +1,61 @@
+// The mistakes that show in the queries around a fenced transaction. Each causes one warning per method.
+
+import { getLeaseScope, isInsideReentrantCall, listLeases } from '../../../core/lease/current-lease.js';
+import { recordLoadSource } from '../../../core/recipes/refresh/enclosing-loads.js';
+import { warnOnce } from '../../../core/util/warn.js';
+import { warnAtCallSite } from '../../check/warn-at-call-site.js';
+import type { UnitOfWork } from './unit-of-work.js';
+
+const INNER_LOCK =
+  'wrote in its transaction under a lock that was taken after BEGIN. This is unsafe: that lock is released before COMMIT, ' +
+  "so its next holder does not see the write. Add the key to the method's own keys, or call once() outside the transaction.";
+const HANDLER_BYPASS =
+  'shared its lease with an event handler that wrote outside the fenced transaction. This is unsafe: the write is neither ' +
+  'fenced nor rolled back. Write through currentTransaction(), or await emitAsync() with `joinRepositories: true`.';
+const HANDLER_READ =
+  'started an event handler that read from the database before the transaction had committed its writes, and so did not ' +
+  'see them. Publish the event in afterCommit().';
+const AFTER_ROLLBACK =
+  'left a task running that wrote although the transaction was rolled back. This is unsafe: the write is stored, and is ' +
+  'not fenced. Await every query, use Promise.allSettled() instead of Promise.all(), or start independent work in detached().';
+
+/** Call this before a query is sent in the transaction. */
+export function checkQueryInside(unit: UnitOfWork, isWrite: boolean): void {
+  if (unit.isSettled) return;
+  unit.hasWritten ||= isWrite;
+  if (unit.hasWritten) recordLoadSource(unit);
+  if (isWrite && holdsInnerLock(unit)) reportMistake(unit, INNER_LOCK);
+}
+
+/**
+ * Call this before code that the transaction has started sends a query on another connection of the same client.
+ *
+ * @param bypass What to report if the running callback itself writes.
+ */
+export function checkQueryOutside(unit: UnitOfWork, isWrite: boolean, bypass: string): void {
+  if (!unit.sharesCaller || unit.state === 'committed') return;
+  if (!isWrite) {
+    if (!unit.isOwner && unit.hasWritten && !unit.isSettled) reportMistake(unit, HANDLER_READ);
+    return;
+  }
+  if (!unit.isOwner && !listLeases(unit.leases).some(isInsideReentrantCall)) return;
+  if (unit.state === 'open' || unit.acceptsQueries()) reportMistake(unit, unit.isOwner ? bypass : HANDLER_BYPASS);
+  // Without joining, such a write would not have been part of the transaction anyway.
+  else if (unit.target?.joinRepositories === false) return;
+  else if (unit.state === 'rolled back') reportMistake(unit, AFTER_ROLLBACK);
+  else unit.onRolledBack = () => reportMistake(unit, AFTER_ROLLBACK);
+}
+
+/** @param problem The rest of a sentence whose subject is the method. */
+export function reportMistake({ call: { method } }: UnitOfWork, problem: string): void {
+  if (method === undefined) warnAtCallSite(`A callback of fencedTransaction() ${problem}`);
+  else warnOnce('FENCING', `${method} ${problem}`);
+}
+
+function holdsInnerLock({ leases }: UnitOfWork): boolean {
+  for (let held = getLeaseScope(); held && held !== leases; held = held.outer) {
+    const own = held.leases.find((lease) => lease.isLive && !lease.isReentrant && lease.mode === 'exclusive');
+    if (own && own.settings.role !== 'cache') return !listLeases(leases).includes(own);
+  }
+  return false;
+}

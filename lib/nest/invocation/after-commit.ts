@@ -1,0 +1,38 @@
+import { inspect } from 'node:util';
+import { Logger } from '@nestjs/common';
+import { LockUsageError } from '../../core/contract/errors.js';
+import { UnitOfWork } from '../../fencing/transaction/scope/unit-of-work.js';
+
+/**
+ * Runs `callback` once the innermost fenced transaction has committed. Use it to publish events, clear caches and call
+ * other services. It never runs after a rollback or an unknown outcome, and a crash loses it.
+ *
+ * Callbacks run in order, like the next lines after the call that began the transaction: after a `@Locked` method has
+ * released its lock, and before it returns. An error is logged, and changes neither the result nor the later callbacks.
+ *
+ * @throws LockUsageError outside a fenced transaction, and in `detached()`
+ */
+export function afterCommit(callback: () => unknown): void {
+  if (typeof callback !== 'function')
+    throw new LockUsageError('afterCommit() requires a function. Call afterCommit(() => work()).');
+  const unit = UnitOfWork.current();
+  if (!unit) {
+    throw new LockUsageError(
+      'afterCommit() found no fenced transaction. Call it from a method with `transaction: true` or from the callback of ' +
+        'fencedTransaction(), in the same async context and outside detached().',
+    );
+  }
+  const { method = 'a fenced transaction' } = unit.call;
+  const run = async (): Promise<void> => {
+    try {
+      await callback();
+    } catch (error) {
+      const message = `A callback of afterCommit() failed in ${method}. The transaction has committed.`;
+      new Logger('nestjs-locked').error(
+        message,
+        (Object(error) as Partial<Error>).stack ?? inspect(error, { depth: 0 }),
+      );
+    }
+  };
+  unit.callbacks.add(run, unit.listSavepoints?.() ?? []);
+}
