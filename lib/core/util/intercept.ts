@@ -1,12 +1,13 @@
-// The one way in which this package changes a method of another library.
+// The one way in which this package changes a method of another library. docs/reference/patches.md lists each use.
 
 export type Method = (...args: unknown[]) => unknown;
 
 /** Handles a call of an intercepted method. `proceed` calls the original on `self`, the receiver of the call. */
-export type Interceptor = (args: unknown[], proceed: Method, self: unknown) => unknown;
+export type Interceptor<Args = unknown[]> = (args: Args, proceed: Method, self: unknown) => unknown;
 
 interface Patch {
-  readonly target: object;
+  /** Set if {@link intercept} may replace the interceptor. */
+  target: object | undefined;
   readonly method: Method;
   readonly wrapper: Method;
   interceptor: Interceptor | undefined;
@@ -26,6 +27,7 @@ export function intercept(target: object, name: string, interceptor: Interceptor
   if (typeof method !== 'function') return () => undefined;
   const known = (method as { [PATCH]?: Patch })[PATCH];
   const patch = known?.target === target && known.wrapper === method ? known : install(target, name, method as Method);
+  patch.target = target;
   patch.interceptor = interceptor;
   return () => {
     if (patch.interceptor === interceptor) patch.interceptor = undefined;
@@ -38,6 +40,12 @@ export function getOriginal(method: unknown): unknown {
   return patch && patch.wrapper === method ? patch.method : method;
 }
 
+/** Like {@link intercept}, but permanent: it runs before earlier interceptors, and no later one replaces it. */
+export function addInterceptor<Args = unknown[]>(target: object, name: string, interceptor: Interceptor<Args>): void {
+  const method: unknown = Reflect.get(target, name);
+  if (typeof method === 'function') install(target, name, method as Method).interceptor = interceptor as Interceptor;
+}
+
 function install(target: object, name: string, method: Method): Patch {
   const prototype = Object.getPrototypeOf(target) as Record<string, Method | undefined> | null;
   // A tracer or a test may change the prototype later.
@@ -45,9 +53,9 @@ function install(target: object, name: string, method: Method): Patch {
   function wrapper(this: unknown, ...args: unknown[]): unknown {
     const original = source?.[name] ?? method;
     if (!patch.interceptor) return Reflect.apply(original, this, args);
-    return patch.interceptor(args, (...values) => Reflect.apply(original, this, values), this);
+    return patch.interceptor(args, (...values) => Reflect.apply(original, this ?? target, values), this);
   }
-  const patch: Patch = { target, method, wrapper, interceptor: undefined };
+  const patch: Patch = { target: undefined, method, wrapper, interceptor: undefined };
   wrapper[PATCH] = patch;
   // Keeps the members of a test's spy visible.
   if (Object.keys(method).length > 0) Object.setPrototypeOf(wrapper, method);

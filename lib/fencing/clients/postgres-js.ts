@@ -1,7 +1,7 @@
 // The driver `postgres`, behind Drizzle, Kysely or a hand-written client.
 
 import { warn } from '../../core/util/warn.js';
-import type { Method } from '../../core/util/intercept.js';
+import { addInterceptor, type Method } from '../../core/util/intercept.js';
 import type { StatementMonitor } from '../transaction/statements/statement.monitor.js';
 import { hasMethods } from '../transaction/client/transaction-client.js';
 
@@ -28,12 +28,11 @@ export function warnAboutPostgresJs3(pool: object): void {
 
 /** Each savepoint has an `sql` object of its own. */
 export function watchPostgresJs(sql: object, monitor: StatementMonitor): void {
-  const { savepoint } = sql as { savepoint: Method };
-  const watchSavepoint = (work: Method): unknown =>
+  addInterceptor(sql, 'savepoint', ([work]: [Method], savepoint) =>
     savepoint((inner: object) => {
       watchPostgresJs(inner, monitor);
       return work(inner);
-    });
-  Object.assign(sql, { savepoint: watchSavepoint });
+    }),
+  );
   monitor.watchConnection(sql, 'unsafe');
 }

@@ -1,6 +1,6 @@
 import { LockUsageError } from '../../core/contract/errors.js';
 import { type WatchedTransaction, withHooks } from '../transaction/client/client-adapter.js';
-import { intercept } from '../../core/util/intercept.js';
+import { addInterceptor, intercept, type Method } from '../../core/util/intercept.js';
 import { checkInternals, UNWATCHED } from '../transaction/client/internals.js';
 import type { StatementMonitor } from '../transaction/statements/statement.monitor.js';
 import {
@@ -22,10 +22,11 @@ export function sequelizeTransactions<Client extends WithMethods<'transaction' |
     transaction: (work) =>
       hasMethods(sequelize, 'startUnmanagedTransaction')
         ? refuseSequelize7()
-        : client.transaction((tx: { afterCommit(hook: (tx: unknown) => unknown): void }) => {
+        : client.transaction((tx: object) => {
             // A hook that throws would fail a call that has committed.
-            const add = tx.afterCommit.bind(tx);
-            tx.afterCommit = (hook) => add(() => Promise.resolve(tx).then(hook.bind(tx)).catch(warnAfterCommit));
+            addInterceptor(tx, 'afterCommit', ([hook]: [Method], add) =>
+              add(() => Promise.resolve(tx).then(hook.bind(tx)).catch(warnAfterCommit)),
+            );
             return work(tx as TransactionOf<Client>);
           }),
     query(tx, sql) {

@@ -1,4 +1,5 @@
 import type { DiscoveryService } from '@nestjs/core';
+import { addInterceptor } from '../../core/util/intercept.js';
 import { discoverInstances } from './instances.js';
 import { warnAboutMissingInternal } from './missing-internal.js';
 
@@ -68,12 +69,10 @@ async function closeWorker(worker: Worker): Promise<void> {
 function allowLateForce(worker: Worker): void {
   let abandonJobs: () => void;
   const forced = new Promise<void>((resolve) => (abandonJobs = resolve));
-  const waitForJobs = worker.whenCurrentJobsFinished?.bind(worker);
-  if (waitForJobs) worker.whenCurrentJobsFinished = (reconnect) => Promise.race([forced, waitForJobs(reconnect)]);
-  const close = worker.close.bind(worker);
-  worker.close = (force) => {
+  addInterceptor(worker, 'whenCurrentJobsFinished', (args, wait) => Promise.race([forced, wait(...args)]));
+  addInterceptor(worker, 'close', ([force], close) => {
     if (force) abandonJobs();
     // The first call still closes its connections gracefully, which a forced call must not wait for.
     return Promise.race([forced, close(force)]);
-  };
+  });
 }

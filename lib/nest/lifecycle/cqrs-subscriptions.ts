@@ -1,4 +1,6 @@
+import type { OnModuleDestroy } from '@nestjs/common';
 import type { DiscoveryService } from '@nestjs/core';
+import { intercept } from '../../core/util/intercept.js';
 import { isCqrsEventBus } from './event-dispatchers.js';
 import { discoverInstances } from './instances.js';
 
@@ -9,17 +11,16 @@ import { discoverInstances } from './instances.js';
  * @returns a function that runs the postponed hooks
  */
 export function keepCqrsSubscriptions(discovery: DiscoveryService): () => Promise<void> {
-  const hooks = new Map<object, () => unknown>();
+  const buses = new Map<Partial<OnModuleDestroy>, () => void>();
   for (const { instance } of discoverInstances(discovery)) {
-    const hook: unknown = isCqrsEventBus(instance) && Reflect.get(instance, 'onModuleDestroy');
-    if (typeof hook !== 'function') continue;
-    hooks.set(instance, hook as () => unknown);
-    Reflect.set(instance, 'onModuleDestroy', () => undefined);
+    if (!isCqrsEventBus(instance)) continue;
+    const undo = intercept(instance, 'onModuleDestroy', () => undefined);
+    buses.set(instance, undo);
   }
   return async () => {
-    for (const [bus, hook] of hooks) {
-      Reflect.set(bus, 'onModuleDestroy', hook);
-      await hook.call(bus);
+    for (const [bus, undo] of buses) {
+      undo();
+      await bus.onModuleDestroy?.();
     }
   };
 }

@@ -5,10 +5,9 @@
 
 import type { DiscoveryService } from '@nestjs/core';
 import { runAsSeparateCaller } from '../../core/lease/current-lease.js';
+import { intercept, type Method } from '../../core/util/intercept.js';
 import { discoverInstances } from './instances.js';
 import { warnAboutMissingInternal } from './missing-internal.js';
-
-type AnyFunction = (this: unknown, ...args: unknown[]) => unknown;
 
 const HANDLERS_JOIN_LEASE =
   "This is unsafe: an event handler can join its publisher's lock, and run at the same time. Set `reentrant: false` on the locks of event handlers.";
@@ -20,14 +19,15 @@ export function separateEventHandlers(discovery: DiscoveryService): void {
     const members = Object(Object.getPrototypeOf(instance)) as object;
     if ('emitAsync' in members && 'prependAny' in members) {
       // The EventEmitter2 of @nestjs/event-emitter.
-      wrapMethod(instance, 'emit', callSeparately);
+      intercept(instance, 'emit', callSeparately);
       // All methods that add a listener call `_on`.
-      if (!wrapMethod(instance, '_on', addListener)) warnAboutMissingInternal('EventEmitter2._on', HANDLERS_JOIN_LEASE);
+      if (typeof Reflect.get(instance, '_on') === 'function') intercept(instance, '_on', addListener);
+      else warnAboutMissingInternal('EventEmitter2._on', HANDLERS_JOIN_LEASE);
     } else if (isCqrsEventBus(instance) && isSingleton) {
       // Its subject feeds all event handlers and sagas.
       const subject = Object(Reflect.get(instance, 'subject$')) as object;
-      if (!wrapMethod(subject, 'next', callSeparately))
-        warnAboutMissingInternal('EventBus.subject$', HANDLERS_JOIN_LEASE);
+      if (typeof Reflect.get(subject, 'next') === 'function') intercept(subject, 'next', callSeparately);
+      else warnAboutMissingInternal('EventBus.subject$', HANDLERS_JOIN_LEASE);
     }
   }
 }
@@ -38,25 +38,19 @@ export function isCqrsEventBus(instance: object): boolean {
   return 'registerSagas' in members && 'publishAll' in members;
 }
 
-/** A Proxy keeps the properties of the method, which may be a spy. Returns `false` if there is no such method. */
-function wrapMethod(target: object, name: string, apply: typeof callSeparately): boolean {
-  const method: unknown = Reflect.get(target, name);
-  return typeof method === 'function' && Reflect.set(target, name, new Proxy(method as AnyFunction, { apply }));
+function callSeparately(args: unknown[], proceed: Method): unknown {
+  return runAsSeparateCaller(() => proceed(...args));
 }
 
-function callSeparately(method: AnyFunction, self: unknown, args: unknown[]): unknown {
-  return runAsSeparateCaller(() => Reflect.apply(method, self, args));
-}
-
-function addListener(add: AnyFunction, emitter: unknown, args: unknown[]): unknown {
+function addListener(args: unknown[], add: Method): unknown {
   const [event, listener, prepend, options] = args;
-  if (typeof listener !== 'function' || !isNeverAwaited(listener, options)) return Reflect.apply(add, emitter, args);
+  if (typeof listener !== 'function' || !isNeverAwaited(listener, options)) return add(...args);
   const separate = function (this: unknown, ...values: unknown[]): unknown {
-    return callSeparately(listener as AnyFunction, this, values);
+    return callSeparately(values, (listener as Method).bind(this));
   };
   // `off()` finds a wrapped listener by its `_origin`.
   Object.assign(separate, { _origin: (listener as { _origin?: unknown })._origin ?? listener });
-  return add.call(emitter, event, separate, prepend, options);
+  return add(event, separate, prepend, options);
 }
 
 /** Whether even `emitAsync()` does not wait for the listener. The options `false` mean `{ async: true }`. */

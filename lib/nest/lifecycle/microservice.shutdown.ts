@@ -1,5 +1,6 @@
 import { Injectable, type OnModuleDestroy } from '@nestjs/common';
 import { HttpAdapterHost, ModulesContainer } from '@nestjs/core';
+import { addInterceptor } from '../../core/util/intercept.js';
 import { ApplicationLocks } from './application-locks.module.js';
 import { onRpcServer } from './rpc-servers.js';
 
@@ -17,9 +18,7 @@ export class MicroserviceShutdown implements OnModuleDestroy {
     modules: ModulesContainer,
   ) {
     onRpcServer(modules, (server) => {
-      if (!isClosable(server)) return;
-      const close = server.close.bind(server);
-      server.close = (...args) => this.#limitWaitsDuring(() => close(...args));
+      addInterceptor(server, 'close', (args, close) => this.#limitWaitsDuring(() => close(...args)));
     });
   }
 
@@ -43,8 +42,4 @@ export class MicroserviceShutdown implements OnModuleDestroy {
   #liftLimit(): void {
     if (!this.#isShuttingDown) this.locks.shutdown.liftWaitLimit();
   }
-}
-
-function isClosable(server: object): server is { close(...args: unknown[]): unknown } {
-  return 'close' in server && typeof server.close === 'function';
 }

@@ -6,6 +6,7 @@
  */
 
 import { Logger } from '@nestjs/common';
+import { addInterceptor } from '../../core/util/intercept.js';
 
 /** The part of NestJS's ServerKafka that is used here. */
 interface KafkaServer {
@@ -31,8 +32,7 @@ export function trackKafkaServer(server: object): void {
   if (!isKafkaServer(server)) return;
   if (server.options?.subscribe?.fromBeginning || server.options?.run?.autoCommit === false) return;
   const commits = new WeakMap<object, Promise<void>>();
-  const handleMessage = server.handleMessage.bind(server);
-  server.handleMessage = async (payload) => {
+  addInterceptor(server, 'handleMessage', async ([payload], handleMessage) => {
     const { consumer } = server;
     if (!commits.has(consumer)) {
       const forget = (): void => {
@@ -47,7 +47,7 @@ export function trackKafkaServer(server: object): void {
     }
     await commits.get(consumer);
     return await handleMessage(payload);
-  };
+  });
 }
 
 async function commitStartingOffsets({ client, consumer, groupId }: KafkaServer): Promise<void> {

@@ -7,6 +7,7 @@
  * - All other calls of the application reach the channel unchanged.
  */
 
+import { addInterceptor } from '../../core/util/intercept.js';
 import type { Settlement } from './broker-message.js';
 
 export interface AmqpMessage {
@@ -25,8 +26,6 @@ export interface AmqpChannel {
   once(event: 'close', listener: () => void): unknown;
 }
 
-type SettleOne = (message: AmqpMessage, ...options: unknown[]) => unknown;
-
 interface UnsettledMessage {
   readonly message: AmqpMessage;
   readonly takenBackListeners: Set<() => void>;
@@ -43,23 +42,21 @@ export class ChannelTracker {
 
   constructor(private readonly channel: AmqpChannel) {
     for (const method of ['ack', 'nack', 'reject'] as const) {
-      const send = (channel[method] as SettleOne).bind(channel);
-      channel[method] = (message: AmqpMessage, ...options: unknown[]) => {
+      addInterceptor(channel, method, ([message, ...options]: [AmqpMessage, ...unknown[]], send) => {
         const tags = this.#getCoveredTags(message, method !== 'reject' && Boolean(options[0]));
         const target = this.#settledHere.has(message.fields) ? this.#findLatest(tags) : message;
         if (!target) return undefined;
         const result = send(target, ...options);
         this.#remove(tags, method === 'ack');
         return result;
-      };
+      });
     }
     for (const method of ['ackAll', 'nackAll', 'recover'] as const) {
-      const send = (channel[method] as (...options: unknown[]) => unknown).bind(channel);
-      channel[method] = (...options: unknown[]) => {
+      addInterceptor(channel, method, (options, send) => {
         const result = send(...options);
         this.#remove([...this.#unsettled.keys()], method === 'ackAll');
         return result;
-      };
+      });
     }
     // The broker requeues the unsettled messages of a closed channel.
     channel.once('close', () => this.#remove([...this.#unsettled.keys()], false));

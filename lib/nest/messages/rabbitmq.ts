@@ -1,14 +1,12 @@
 import { finalize, isObservable } from 'rxjs';
+import { addInterceptor } from '../../core/util/intercept.js';
 import type { BrokerMessage } from './broker-message.js';
 import { type AmqpChannel, type AmqpMessage, ChannelTracker } from './rabbitmq.channel.js';
 
 /** The part of NestJS's ServerRMQ that is used here. */
 interface RabbitServer {
   readonly noAck?: unknown;
-  close(): unknown;
-  handleMessage(message: AmqpMessage | null, channel: AmqpChannel): unknown;
-  handleEvent(pattern: unknown, packet: unknown, context: object): unknown;
-  getHandlerByPattern(pattern: unknown): Handler | null | undefined;
+  readonly handleMessage: unknown;
 }
 
 /** Runs all handlers of a pattern, with their guards, interceptors and filters. */
@@ -64,8 +62,7 @@ function trackMessages(server: RabbitServer): void {
   /** A server has one channel at a time. */
   let tracker: ChannelTracker | undefined;
   let isClosing = false;
-  const close = server.close.bind(server);
-  server.close = async () => {
+  addInterceptor(server, 'close', async (_, close) => {
     isClosing = true;
     tracker?.beginClose();
     try {
@@ -74,9 +71,8 @@ function trackMessages(server: RabbitServer): void {
       // The application can start the server again.
       isClosing = false;
     }
-  };
-  const handleMessage = server.handleMessage.bind(server);
-  server.handleMessage = (message, channel) => {
+  });
+  addInterceptor(server, 'handleMessage', ([message, channel]: [AmqpMessage | null, AmqpChannel], handleMessage) => {
     tracker = trackers.get(channel);
     if (!tracker) {
       trackers.set(channel, (tracker = new ChannelTracker(channel)));
@@ -86,21 +82,19 @@ function trackMessages(server: RabbitServer): void {
     // amqplib passes null when the broker cancels the consumer.
     if (message) tracker.add(message);
     return handleMessage(message, channel);
-  };
-  const handleEvent = server.handleEvent.bind(server);
-  server.handleEvent = (pattern, packet, context) => {
+  });
+  addInterceptor(server, 'handleEvent', ([pattern, packet, context]: [unknown, unknown, object], handleEvent) => {
     events.add(context);
     return handleEvent(pattern, packet, context);
-  };
+  });
 }
 
 /** Reports when the application has finished with a message. An interceptor cannot, because filters run after it. */
 function trackHandlers(server: RabbitServer): void {
-  const getHandler = server.getHandlerByPattern.bind(server);
   // NestJS compares handlers by identity and reads their properties, so each handler gets one Proxy.
   const proxies = new WeakMap<Handler, Handler>();
-  server.getHandlerByPattern = (pattern) => {
-    const handler = getHandler(pattern);
+  addInterceptor(server, 'getHandlerByPattern', ([pattern], getHandler) => {
+    const handler = getHandler(pattern) as Handler | null | undefined;
     if (!handler) return handler;
     if (!proxies.has(handler)) {
       const apply = (_target: Handler, _self: unknown, args: Parameters<Handler>): unknown =>
@@ -108,7 +102,7 @@ function trackHandlers(server: RabbitServer): void {
       proxies.set(handler, new Proxy(handler, { apply }));
     }
     return proxies.get(handler);
-  };
+  });
 }
 
 async function runHandler(handler: Handler, data: unknown, context: object): Promise<unknown> {

@@ -6,9 +6,12 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { Logger } from '@nestjs/common';
+import { addInterceptor } from '../../core/util/intercept.js';
 
 /** The first event of a key keeps its slot for this long, so that the limit still applies to events with free keys. */
 const KEEP_SLOT_MS = 250;
+
+type DispatchArgs = [socket: unknown, packet: unknown, pattern: unknown, context: object];
 
 /** The part of NestJS's ServerTCP that is used here. */
 interface TcpServer {
@@ -17,7 +20,7 @@ interface TcpServer {
   readonly pendingMessageSettlers?: WeakMap<object, () => void>;
   /** Takes a slot, even if none is free. Returns the function that frees it. */
   trackPendingMessage?(socket: unknown): () => void;
-  dispatchMessage?(socket: unknown, packet: unknown, pattern: unknown, context: object): unknown;
+  dispatchMessage?(...args: DispatchArgs): unknown;
 }
 
 export interface TcpSlot {
@@ -34,8 +37,7 @@ export function trackTcpServer(server: TcpServer): void {
   if (!('socketClass' in server) || !Number.isFinite(server.maxConcurrentMessages)) return;
   const { pendingMessageSettlers: settlers } = server;
   const takeSlot = server.trackPendingMessage?.bind(server);
-  const dispatch = server.dispatchMessage?.bind(server);
-  if (!settlers || !takeSlot || !dispatch) {
+  if (!settlers || !takeSlot || !server.dispatchMessage) {
     new Logger('nestjs-locked').warn(
       'With this version of NestJS, events that wait for a lock can block their TCP connection. Set `maxConcurrentMessages: 0` in the options of the transport.',
     );
@@ -44,10 +46,10 @@ export function trackTcpServer(server: TcpServer): void {
   // Freeing a slot dispatches the next message, which must not inherit the async context of the waiting event.
   const runDetached = AsyncLocalStorage.snapshot();
   const detach = (free?: () => void) => (): void => free && runDetached(free);
-  server.dispatchMessage = (socket, packet, pattern, context) => {
+  addInterceptor<DispatchArgs>(server, 'dispatchMessage', ([socket, packet, pattern, context], dispatch) => {
     tcpSlots.set(context, { free: detach(settlers.get(context)), retake: () => detach(takeSlot(socket)) });
     return dispatch(socket, packet, pattern, context);
-  };
+  });
 }
 
 /** @param isBehindOthers whether the event waits behind another one for the same key */

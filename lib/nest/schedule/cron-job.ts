@@ -2,6 +2,7 @@
 
 import { LockUsageError } from '../../core/contract/errors.js';
 import type { Schedule } from '../../core/recipes/once/schedule.js';
+import { addInterceptor } from '../../core/util/intercept.js';
 import { CRON_FIELD_NAMES, type CronFieldName, createCronFields, MINUTE_MS } from './cron.fields.js';
 import { createFieldSchedule, createOneTimeSchedule } from './cron.schedule.js';
 
@@ -86,11 +87,10 @@ export function onNewSchedule(cronJob: CronJobLike, listener: () => void): void 
     listener();
   };
   // `cron` also calls `start()` in `setTime()`, and after each tick.
-  const start = cronJob.start.bind(cronJob);
-  cronJob.start = () => {
+  addInterceptor(cronJob, 'start', (_, start) => {
     start();
     report();
-  };
+  });
   report();
 }
 
@@ -106,9 +106,8 @@ export function delaysStop(cronJob: CronJobLike): boolean {
  */
 export function mergeDroppedTicks(cronJob: CronJobLike): void {
   if ((cronJob as CronJob).waitForCompletion !== true) return;
-  const fire = cronJob.fireOnTick.bind(cronJob);
   let calls = 0;
-  cronJob.fireOnTick = async () => {
+  addInterceptor(cronJob, 'fireOnTick', async (_, fire) => {
     if (++calls > 1) return;
     try {
       do {
@@ -118,7 +117,7 @@ export function mergeDroppedTicks(cronJob: CronJobLike): void {
     } finally {
       calls = 0;
     }
-  };
+  });
 }
 
 /** The callbacks that were taken from a `CronJob`. */

@@ -1,4 +1,5 @@
 import type { DiscoveryService } from '@nestjs/core';
+import { addInterceptor } from '../../core/util/intercept.js';
 import { type CronJobLike, delaysStop } from './cron-job.js';
 import { type DeclaredTimer, getDeclaredTimer } from './method.schedule.js';
 
@@ -20,7 +21,6 @@ interface SchedulerRegistry {
 interface Orchestrator {
   readonly cronJobs?: Readonly<Record<string, { readonly options: object }>>;
   readonly intervals?: Readonly<Record<string, { readonly timeout: unknown }>>;
-  beforeApplicationShutdown?: (signal?: string) => unknown;
 }
 
 /** One import of `ScheduleModule.forRoot()`. A part is `undefined` if this version of the module does not have it. */
@@ -85,23 +85,21 @@ export class MountedTimers {
       if (!registry || name === undefined) continue;
       const cronJob = registry.getCronJobs().get(name);
       if (cronJob) listener(cronJob);
-      const addCronJob = registry.addCronJob.bind(registry);
-      registry.addCronJob = (addedName, added) => {
+      addInterceptor(registry, 'addCronJob', ([addedName, added]: [string, CronJobLike], addCronJob) => {
         addCronJob(addedName, added);
         if (addedName === name) listener(added);
-      };
+      });
     }
   }
 
   /** Calls `listener` when the shutdown hook of a ScheduleModule is about to wait for a running cron job. */
   onShutdownWait(listener: () => void): void {
     for (const { orchestrator, registry } of this.#schedulers) {
-      if (!orchestrator?.beforeApplicationShutdown || !registry) continue;
-      const hook = orchestrator.beforeApplicationShutdown.bind(orchestrator);
-      orchestrator.beforeApplicationShutdown = (signal) => {
+      if (!orchestrator || !registry) continue;
+      addInterceptor(orchestrator, 'beforeApplicationShutdown', ([signal], hook) => {
         if ([...registry.getCronJobs().values()].some(delaysStop)) listener();
         return hook(signal);
-      };
+      });
     }
   }
 }

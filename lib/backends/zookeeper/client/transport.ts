@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import { withTimeout } from '../../../core/util/watchdog.js';
 import { systemClock } from '../../../core/util/clock.js';
+import { addInterceptor } from '../../../core/util/intercept.js';
 import { FrameDecoder } from './frame-decoder.js';
 import {
   AUTH_FAILED,
@@ -86,7 +87,7 @@ export class Transport {
     this.#interceptClient();
     this.#client.connect();
     // Disable the client's automatic reconnection.
-    this.#client.connectionManager.connect = () => undefined;
+    addInterceptor(this.#client.connectionManager, 'connect', () => undefined);
   }
 
   get identity(): SessionIdentity {
@@ -177,21 +178,19 @@ export class Transport {
     const { credentials } = this.#settings;
     // Add the credentials before the handshake, so that the server reads them before any request.
     if (credentials !== undefined) this.#client.addAuthInfo('digest', Buffer.from(credentials));
-    const forwardData = manager.onSocketData.bind(manager);
-    manager.onSocketData = (data) => {
+    addInterceptor(manager, 'onSocketData', ([data]: [Buffer], forwardData) => {
       try {
         for (const frame of this.#decoder.add(data)) if (!this.#endReason) this.#handleFrame(frame, forwardData);
       } catch (cause) {
         this.end(new KeeperError(CODES.connectionLoss, 'Could not parse the data that the server sent.', cause));
       }
-    };
+    });
     // The client reports a disconnection without its cause, so remember the socket error.
     let socketError: Error | undefined;
-    const forwardError = manager.onSocketError.bind(manager);
-    manager.onSocketError = (error) => {
+    addInterceptor(manager, 'onSocketError', ([error]: [Error], forwardError) => {
       socketError = error;
       forwardError(error);
-    };
+    });
     manager.on('state', (state) => {
       if (state === CONNECTED) this.#resolveOpened?.();
       else if (state === EXPIRED)

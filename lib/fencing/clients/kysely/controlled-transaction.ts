@@ -1,6 +1,6 @@
 // Repairs the transactions of Kysely 0.29.6, which MikroORM 7.2 pins. Later versions of Kysely behave like this themselves.
 
-import { intercept, type Method } from '../../../core/util/intercept.js';
+import { addInterceptor, intercept } from '../../../core/util/intercept.js';
 import { createLateQueryError } from '../../transaction/transaction.errors.js';
 import { hasMethods, type Methods } from '../../transaction/client/transaction-client.js';
 
@@ -49,23 +49,24 @@ export function refuseLateQueries(root: object): void {
   };
   // Every query builder of a transaction sends its query through that transaction's executor, or through a copy.
   const watchExecutor = (executor: object): object => {
-    wrap(executor, 'executeQuery', run);
-    for (const name of EXECUTOR_COPIERS) wrap(executor, name, (copy) => watchExecutor(copy() as object));
+    addInterceptor(executor, 'executeQuery', (args, send) => run(() => send(...args)));
+    for (const name of EXECUTOR_COPIERS)
+      addInterceptor(executor, name, (args, copy) => watchExecutor(copy(...args) as object));
     return executor;
   };
   const watch = (tx: object): object => {
     watchExecutor((tx as ControlledTransaction).getExecutor());
-    for (const name of TRANSACTION_COPIERS) wrap(tx, name, (copy) => watch(copy() as object));
+    for (const name of TRANSACTION_COPIERS) addInterceptor(tx, name, (args, copy) => watch(copy(...args) as object));
     // MikroORM continues with the object that a new savepoint returns. Like Knex's, it gets a link to its parent.
     const link = (savepoint: unknown) =>
       Object.defineProperty(watch(savepoint as object), 'parentTransaction', { value: tx });
-    wrapCommand(tx, 'savepoint', (send) => run(send).then(link));
-    for (const name of ['releaseSavepoint', 'rollbackToSavepoint']) wrapCommand(tx, name, run);
+    interceptCommand(tx, 'savepoint', (send) => run(send).then(link));
+    for (const name of ['releaseSavepoint', 'rollbackToSavepoint']) interceptCommand(tx, name, run);
     return tx;
   };
   watch(root);
   for (const name of ['commit', 'rollback']) {
-    wrapCommand(root, name, async (send) => {
+    interceptCommand(root, name, async (send) => {
       isEnding = true;
       await Promise.allSettled(running);
       return await send();
@@ -73,17 +74,10 @@ export function refuseLateQueries(root: object): void {
   }
 }
 
-type Around = (proceed: () => unknown) => unknown;
-
-function wrap(target: object, name: string, around: Around): void {
-  const method = Reflect.get(target, name) as Method;
-  Reflect.set(target, name, (...args: unknown[]) => around(() => Reflect.apply(method, target, args)));
-}
-
-/** Wraps a method that returns a command, which runs when its `execute()` is called. */
-function wrapCommand(target: object, name: string, around: Around): void {
-  wrap(target, name, (create) => {
-    const command = create() as Methods<'execute'>;
+/** Intercepts a method that returns a command, which runs when its `execute()` is called. */
+function interceptCommand(target: object, name: string, around: (execute: () => unknown) => unknown): void {
+  addInterceptor(target, name, (args, create) => {
+    const command = create(...args) as Methods<'execute'>;
     return { execute: () => around(() => command.execute()) };
   });
 }

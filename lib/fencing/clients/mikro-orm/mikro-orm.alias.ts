@@ -1,7 +1,7 @@
 // An alias is a transaction's object for a row of which the request has its own, the original. The method may have
 // returned the alias, so it forwards to the original, and a change to either one is flushed once.
 
-import type { Method } from '../../../core/util/intercept.js';
+import { addInterceptor, type Method } from '../../../core/util/intercept.js';
 import { createView } from '../../transaction/client/create-view.js';
 import type { Collection, Entity, EntityOwner, Values } from './mikro-orm.entity.js';
 import { findManaged, getState, getTarget, isCollection, listProperties, setRelation } from './mikro-orm.entity.js';
@@ -99,13 +99,12 @@ function resolveArguments(target: object, methods: readonly string[], resolve = 
   if (accepting.has(target)) return;
   accepting.add(target);
   for (const name of methods) {
-    const method = Reflect.get(target, name) as Method;
-    const value: Method = (first, ...rest) => {
+    addInterceptor(target, name, ([first, ...rest], proceed) => {
       const isList = Symbol.iterator in Object(first) && !getTarget(first);
       const resolved = isList ? Array.from(first as Iterable<unknown>, resolve) : resolve(first);
-      return method.call(target, resolved, ...rest.map(resolve));
-    };
-    Object.defineProperty(target, name, { value, configurable: true, writable: true });
+      return proceed(resolved, ...rest.map(resolve));
+    });
+    Object.defineProperty(target, name, { enumerable: false });
   }
 }
 

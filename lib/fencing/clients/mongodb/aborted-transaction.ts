@@ -1,5 +1,6 @@
 import type { ClientSession } from 'mongodb';
 import { LockUsageError } from '../../../core/contract/errors.js';
+import { intercept } from '../../../core/util/intercept.js';
 import { isLateTask } from './late-operations.js';
 
 const NO_SUCH_TRANSACTION = 251;
@@ -16,25 +17,22 @@ export function createAbortCheck(): <T>(session: ClientSession, work: () => Prom
   let abortedRuns = 0;
   return async (session, work) => {
     if (abortedRuns >= MAX_ABORTED_RUNS) throw createAbortedError();
-    const abort = session.abortTransaction.bind(session);
     abortedSessions.delete(session);
-    session.abortTransaction = async (options) => {
+    const undo = intercept(session, 'abortTransaction', async ([options], abort) => {
       // For a task of an earlier run, `abort` rejects.
       if (!isLateTask(session)) abortedSessions.add(session);
       await abort(options);
       // Outside a transaction, the callback's later writes would commit.
       session.startTransaction();
-    };
+    });
     try {
-      const result = await work();
-      if (abortedSessions.has(session) && session.inTransaction()) await abort();
+      const result = await work().finally(undo);
+      if (abortedSessions.has(session) && session.inTransaction()) await session.abortTransaction();
       abortedRuns++; // Another run follows only if the commit finds the transaction aborted.
       return result;
     } catch (error) {
       if ((Object(error) as { code?: unknown }).code === NO_SUCH_TRANSACTION) abortedRuns++;
       throw error;
-    } finally {
-      session.abortTransaction = abort;
     }
   };
 }

@@ -4,7 +4,7 @@
 import type { ClientSession } from 'mongodb';
 import { ContextSlot } from '../../../core/util/context-slot.js';
 import { warnAtCallSite } from '../../check/warn-at-call-site.js';
-import { intercept } from '../../../core/util/intercept.js';
+import { addInterceptor } from '../../../core/util/intercept.js';
 import { checkInternals } from '../../transaction/client/internals.js';
 import { createLateQueryError } from '../../transaction/transaction.errors.js';
 
@@ -68,7 +68,7 @@ function refuseLateUse(session: ClientSession): void {
   checkInternals('mongodb', session, [...Object.keys(lateMethods), 'hasEnded'], consequence);
   if (!checkInternals('mongodb', Object.getPrototypeOf(session), ['serverSession'], consequence)) return;
   for (const [name, whenLate] of Object.entries(lateMethods)) {
-    intercept(session, name, (args, proceed) => {
+    addInterceptor(session, name, (args, proceed) => {
       if (isLateTask(session)) return whenLate();
       return name === 'commitTransaction' ? commit(session, () => proceed(...args)) : proceed(...args);
     });

@@ -1,5 +1,6 @@
 import type { LeaseSet } from '../../../core/lease/lease-set.js';
 import type { Lease } from '../../../core/lease/lease.js';
+import { addInterceptor } from '../../../core/util/intercept.js';
 import { getFields } from '../../check/result-rows.js';
 import { withHooks } from '../../transaction/client/client-adapter.js';
 import {
@@ -49,9 +50,9 @@ export function isMongooseConnection(candidate: unknown): candidate is Methods<'
 export function trackMongooseTransactions(connection: Methods<'transaction'>): void {
   if (wrapped.has(connection)) return;
   wrapped.add(connection);
-  const transaction = connection.transaction.bind(connection);
-  connection.transaction = (work, options) =>
-    transaction((session: unknown) => scopes.run(connection, session, () => (work as Work)(session)), options);
+  addInterceptor(connection, 'transaction', ([work, options], transaction) =>
+    transaction((session: unknown) => scopes.run(connection, session, () => (work as Work)(session)), options),
+  );
 }
 
 export function isInMongooseTransaction(connection: object, except?: unknown): boolean {

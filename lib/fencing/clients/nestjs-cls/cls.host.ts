@@ -11,6 +11,7 @@
 import { getLeaseScope, type LeaseScope } from '../../../core/lease/current-lease.js';
 import { getCaller, runAsCaller } from '../../../core/util/current-caller.js';
 import { ignoreErrors } from '../../../core/util/ignore-errors.js';
+import { addInterceptor } from '../../../core/util/intercept.js';
 import { warnAtCallSite } from '../../check/warn-at-call-site.js';
 import { clientScopes } from '../../transaction/scope/current-transaction.js';
 import { checkInternals } from '../../transaction/client/internals.js';
@@ -54,12 +55,12 @@ export function separateTransactions(txHost: object): void {
   if (!checkInternals('@nestjs-cls/transactional', prototype, ['tx', 'withoutTransaction'], consequence)) return;
   changedHosts.add(txHost);
   const host = txHost as Host;
-  const [isActive, withTransaction] = [host.isTransactionActive.bind(host), host.withTransaction.bind(host)];
+  const isActive = host.isTransactionActive.bind(host);
   const getTx = (): unknown => Reflect.get(prototype, 'tx', host);
   const getActive = (): object | undefined => (isActive() === true ? (getTx() as object) : undefined);
 
-  host.isTransactionActive = () => isVisible(getActive());
-  host.withTransaction = (...args) => {
+  addInterceptor(host, 'isTransactionActive', () => isVisible(getActive()));
+  addInterceptor(host, 'withTransaction', (args, withTransaction) => {
     const outer = getActive();
     const savepointOf = args[0] === 'NESTED' && isVisible(outer) ? outer : undefined;
     const apply = (work: Work): unknown => {
@@ -67,7 +68,7 @@ export function separateTransactions(txHost: object): void {
       return tx === undefined || tx === outer ? work() : recordOrigin(tx, savepointOf, work);
     };
     return withTransaction(...args.map((arg) => (typeof arg === 'function' ? new Proxy(arg as Work, { apply }) : arg)));
-  };
+  });
   /** Outside a transaction, `tx` is the application's client. `withoutTransaction()` calls its callback synchronously. */
   const getClient = (): unknown => {
     let client: unknown;

@@ -5,7 +5,7 @@
  */
 
 import { CallSite } from '../../../core/diagnostics/call-site.js';
-import type { Method } from '../../../core/util/intercept.js';
+import { intercept, type Method } from '../../../core/util/intercept.js';
 import { createView } from '../../transaction/client/create-view.js';
 import { controlsTransaction, getSql, needsSession } from '../../transaction/statements/transaction-control.js';
 import { createLateQueryError } from '../../transaction/transaction.errors.js';
@@ -67,8 +67,9 @@ export function createConnectionView(connection: object, monitor: StatementMonit
   };
   // mysql2 caches the statement, so `execute` reuses it.
   const prepare = async (method: Method, sql: unknown): Promise<unknown> => {
-    const execute = (values: unknown): unknown => (view as Methods<'execute'>).execute(sql, values);
-    return Object.assign((await method(sql)) as object, { execute });
+    const statement = (await method(sql)) as object;
+    intercept(statement, 'execute', ([values]) => (view as Methods<'execute'>).execute(sql, values));
+    return statement;
   };
 
   const view = wrap(connection, replyAsPg);
