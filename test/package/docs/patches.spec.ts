@@ -1,0 +1,105 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { findPatches } from './find-patches.js';
+
+/** Changes to objects that this package creates, as `source member`. A `*` stands for computed names. */
+const OWN_OBJECTS: readonly string[] = [
+  'backlog wake',
+  'claim.record toJSON',
+  'connection.view connection',
+  'errors name',
+  'event-dispatchers _origin',
+  'fenced.transaction listSavepoints',
+  'fenced.transaction session',
+  'fenced.transaction unit',
+  'fenced.update isTransactionActive',
+  'job-callback onRevoked',
+  'joined.runner *',
+  'lock-error-to-http *',
+  'mongodb.source db',
+  'mysql.dialect onConnectError',
+  'non-http-error *',
+  'non-http-error stack',
+  'prepare *',
+  'query.checks onRolledBack',
+  'quorum.node *',
+  'recorded-run beforeShutdownRelease',
+  'source.tokenizer updateContext',
+  'transport connect',
+  'transport onSocketData',
+  'transport onSocketError',
+  'undeclared-result *',
+  'waiter-list removeAbortListener',
+];
+/** The functions that are assigned to other objects without `intercept.ts`. */
+const WITHOUT_HELPER: readonly string[] = ['sqlite.connection prepare', 'unawaited-join prepareStackTrace'];
+/** The sources on the page whose changes `findPatches()` cannot see. */
+const UNDETECTED = [
+  'call-site',
+  'drizzle.client',
+  'enhancers',
+  'lock.binding',
+  'locked.decorator',
+  'module-order',
+  'sqlite.active-record',
+];
+
+const files = readdirSync('lib', { recursive: true, encoding: 'utf8' }).filter(
+  (file) => file.endsWith('.ts') && !/dashboard.page|util.intercept/.test(file),
+);
+const patches = files.flatMap((file) =>
+  findPatches(readFileSync(`lib/${file}`, 'utf8')).flatMap(({ members, avoidsHelper }) =>
+    (members.length > 0 ? members : ['*']).map((member) => ({
+      file,
+      member,
+      avoidsHelper,
+      id: `${file.replace(/^.*\/|\.ts$/g, '')} ${member}`,
+    })),
+  ),
+);
+const foreign = patches.filter(({ id }) => !OWN_OBJECTS.includes(id));
+
+const listCode = (cell = ''): string[] => [...cell.matchAll(/`(.+?)`/g)].map(([, code = '']) => code);
+const rows = readFileSync('docs/reference/patches.md', 'utf8')
+  .split('\n')
+  .map((line) => line.split('|'))
+  .map((cells) => ({ members: listCode(cells[2]).flatMap((path) => path.split('.')), sources: listCode(cells[5]) }));
+const isSource = (file: string, source: string): boolean => file.endsWith(`/${source}.ts`);
+const listIds = (list: typeof patches): string[] => [...new Set(list.map(({ id }) => id))].sort();
+
+it('patches.md lists every change to an object of the application', () => {
+  const unlisted = patches.filter(
+    ({ file, member }) =>
+      !rows.some(
+        ({ members, sources }) =>
+          sources.some((source) => isSource(file, source)) && ['*', ...members].includes(member),
+      ),
+  );
+  expect(listIds(unlisted)).toEqual([...OWN_OBJECTS].sort());
+});
+
+it('patches.md names only sources that change something', () => {
+  const stale = rows
+    .flatMap(({ sources }) => sources)
+    .filter(
+      (source) =>
+        !(UNDETECTED.includes(source) ? files : foreign.map(({ file }) => file)).some((file) => isSource(file, source)),
+    );
+  expect(stale).toEqual([]);
+});
+
+it('methods of other libraries are changed through intercept.ts', () => {
+  expect(listIds(foreign.filter(({ avoidsHelper }) => avoidsHelper))).toEqual([...WITHOUT_HELPER].sort());
+});
+
+it.each([
+  ["intercept(a, 'send', () => 1)", false],
+  ["for (const name of ['send']) addInterceptor(a, name, () => 1)", false],
+  ["Object.defineProperty(a, 'send', { get() {} })", false],
+  ['a.send = () => 1', true],
+  ['this.a.send = new Proxy(b, {})', true],
+  ['function send() {} Object.assign(a, { send })', true],
+  ["const b = () => 1; Reflect.set(a, 'send', b)", true],
+  ["Object.defineProperty(a, 'send', { value() {} })", true],
+])('finds the patch in %s', (code, avoidsHelper) => {
+  expect(findPatches(code)).toEqual([{ members: ['send'], avoidsHelper }]);
+});
