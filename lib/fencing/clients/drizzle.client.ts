@@ -10,6 +10,7 @@ import {
   type TransactionOf,
   type WithMethods,
 } from '../transaction/client/transaction-client.js';
+import { assertNotJoined } from './joining/joined.pool.js';
 import { createConnectionView } from './pools/connection.view.js';
 import { ignoreConnectionErrors } from './pools/pg.client.js';
 import { warnAboutQueryTimeout } from './pools/pg.query-timeout.js';
@@ -26,6 +27,7 @@ export function drizzleTransactions<Client extends WithMethods<'transaction' | '
     throw new LockOptionsError('transactions', 'needs a pool. On a single connection, transactions would mix.');
   if (isPostgresJs3($client))
     throw new LockOptionsError('transactions', 'needs version 4 of the package `postgres`. Upgrade it, or use `pg`.');
+  assertNotJoined($client);
   ignoreConnectionErrors($client);
   const transactions: TransactionClient<TransactionOf<Client>> = {
     client,

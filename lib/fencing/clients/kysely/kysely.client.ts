@@ -9,6 +9,7 @@ import {
   type TransactionOf,
   type WithMethods,
 } from '../../transaction/client/transaction-client.js';
+import { assertNotJoined } from '../joining/joined.pool.js';
 import { ignoreConnectionErrors } from '../pools/pg.client.js';
 import { isPostgresJs, warnAboutPostgresJs3 } from '../postgres-js.js';
 import { inspectKysely } from './kysely.inspection.js';
@@ -26,6 +27,7 @@ export function kyselyTransactions<Client extends WithMethods<'transaction' | 'e
 ): TransactionClient<TransactionOf<Client>> {
   const client = asClient<'transaction' | 'executeQuery', Methods<'execute'>>(db, 'a Kysely instance', 'executeQuery');
   if (Object(pool) !== pool) throw new LockOptionsError('transactions', "needs Kysely's pool as the second argument.");
+  assertNotJoined(pool);
   warnAboutPostgresJs3(pool);
   ignoreConnectionErrors(pool);
   const transactions: TransactionClient<TransactionOf<Client>> = {

@@ -111,7 +111,7 @@ function createLateRunner(monitor: StatementMonitor, { getConnection }: ViewOpti
 }
 
 /** Reports the outcome of `run` to a cursor, to a callback, or as a promise. */
-function replyAsPg(args: unknown[], run: Run): unknown {
+export function replyAsPg(args: unknown[], run: Run): unknown {
   const [query, ...rest] = args;
   if (hasMethods(query, 'submit', 'handleError')) {
     run(args).catch((error: unknown) => (query as Methods<'handleError', void>).handleError(error));

@@ -8,6 +8,7 @@ import {
   type TransactionOf,
   type WithMethods,
 } from '../../transaction/client/transaction-client.js';
+import { unwrapPool } from '../joining/joined.pool.js';
 import { createPoolClient, type PooledConnection } from './pool.client.js';
 
 /** Connects fenced transactions to a `Pool` of `pg`. */
@@ -17,7 +18,7 @@ export function pgTransactions<Client extends WithMethods<'connect'> & { readonl
   const client = asClient<'connect', Promise<PooledConnection>>(isPgPool(pool) && pool, 'a Pool of pg', 'connect');
   ignoreConnectionErrors(pool);
   return createPoolClient(client, {
-    connect: () => client.connect(),
+    connect: () => unwrapPool(client).connect(),
     destroy: (connection) => connection.release(true),
     beginSql: 'BEGIN',
     begin: (connection, statements, send) => begin(pool, connection, statements, send),
@@ -47,6 +48,6 @@ function addErrorListener(connection: EventEmitter): void {
 
 const ignore = (): void => undefined;
 
-function isPgPool(pool: unknown): pool is EventEmitter {
+export function isPgPool(pool: unknown): pool is EventEmitter {
   return hasMethods(pool, 'on') && 'totalCount' in (pool as object);
 }

@@ -1,5 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { LockUsageError } from '../../../core/contract/errors.js';
+import { runWithoutCaller } from '../../../core/util/current-caller.js';
 import { withHooks } from '../../transaction/client/client-adapter.js';
 import {
   asClient,
@@ -18,6 +19,8 @@ import { watchPrisma } from './prisma.view.js';
  */
 export const PRISMA_OPTIONS = { timeout: 2 ** 31 - 1, maxWait: 30_000 };
 
+export const registeredClients = new WeakSet<object>();
+
 const PRISMA_8 =
   'Prisma 8 is not supported, because it has no $transaction(). Use Prisma 7, or implement TransactionClient';
 
@@ -26,6 +29,7 @@ export function prismaTransactions<Client extends WithMethods<'$transaction' | '
   prisma: Client,
 ): TransactionClient<TransactionOf<Client>> {
   const client = asClient<'$transaction' | '$queryRawUnsafe'>(prisma, `a PrismaClient. ${PRISMA_8}`, '$queryRawUnsafe');
+  registeredClients.add(client);
   const transactions: TransactionClient<TransactionOf<Client>> = {
     client,
     transaction: (work) =>
@@ -41,6 +45,7 @@ export function prismaTransactions<Client extends WithMethods<'$transaction' | '
 function queryPrisma(tx: unknown, sql: string): Promise<unknown> {
   return sendUntilRun(async () => {
     await setImmediate();
-    return await (tx as Methods<'$queryRawUnsafe'>).$queryRawUnsafe(sql);
+    // A client that joins transactions must not take this for a query of the application.
+    return await runWithoutCaller(() => (tx as Methods<'$queryRawUnsafe'>).$queryRawUnsafe(sql));
   });
 }

@@ -59,7 +59,7 @@ function createPrismaView(tx: object, monitor: StatementMonitor, nested: NestedT
 }
 
 /** A query of Prisma starts when it is awaited. */
-async function runInOrder(queries: Iterable<unknown>): Promise<unknown[]> {
+export async function runInOrder(queries: Iterable<unknown>): Promise<unknown[]> {
   const results: unknown[] = [];
   for (const query of queries) results.push(await query);
   return results;

@@ -52,7 +52,7 @@ function isMysql(engine: SqlEngine): boolean {
 }
 
 /** Splits SQL into statements, without their comments and quoted text, and with single spaces. Omits a lone query. */
-function listStatements(sql: string, engine: SqlEngine): string[] {
+export function listStatements(sql: string, engine: SqlEngine): string[] {
   // A bulk insert can have many megabytes.
   if (isLoneQuery(sql)) return [];
   const opening = isMysql(engine)

@@ -1,0 +1,147 @@
+// A pool of pg that chooses the connection when a query is sent, so saved builders and prepared statements join too.
+
+import { AsyncResource } from 'node:async_hooks';
+import { LockOptionsError, LockUsageError } from '../../../core/contract/errors.js';
+import type { Method } from '../../../core/util/intercept.js';
+import { hasMethods, type Methods } from '../../transaction/client/transaction-client.js';
+import { clientAliases } from '../../transaction/scope/current-transaction.js';
+import { checkQueryInside } from '../../transaction/scope/query.checks.js';
+import { isWrite } from '../../transaction/statements/is-write.js';
+import { getSql, listStatements } from '../../transaction/statements/transaction-control.js';
+import { createLateQueryError } from '../../transaction/transaction.errors.js';
+import { replyAsPg } from '../pools/connection.view.js';
+import {
+  checkOutside,
+  type FencedScope,
+  findScope,
+  getAccess,
+  NESTED,
+  NESTED_OPTIONS,
+  overlay,
+  refuse,
+} from './joined.client.js';
+
+type Connection = Methods<'query' | 'release', unknown>;
+type Pool = Methods<'query', unknown> & Methods<'connect', Promise<Connection>>;
+
+const CONTROL = /^(BEGIN|START|COMMIT|END|ROLLBACK|ABORT)\b(?: WORK| TRANSACTION)?(.*)/;
+const ROLLED_BACK =
+  'A nested transaction did not commit, so the fenced transaction rolls back too. Let its error propagate.';
+const CURSOR =
+  "A cursor or a stream would block the fenced transaction's only connection. Read the rows in pages, or in detached().";
+
+/** Has an entry for the original pool, and one for the joined pool. */
+const pools = new WeakMap<object, { readonly original: object; readonly joined: object }>();
+/** Kysely recognises a connection that it has already set up by its identity. */
+const checkedConnections = new WeakMap<Connection, Connection>();
+
+export function unwrapPool<T extends object>(pool: T): T {
+  return (pools.get(pool)?.original ?? pool) as T;
+}
+
+/** @throws LockOptionsError if the pool joins transactions, because it would not find those of a client above it */
+export function assertNotJoined(pool: unknown): void {
+  if (pools.has(pool as object))
+    throw new LockOptionsError('transactions', 'must be pgTransactions(pool) if the pool uses joinTransactions().');
+}
+
+export function joinPool(original: object): object {
+  const known = pools.get(original);
+  if (known) return known.joined;
+  const pool = original as Pool;
+  const isPool = (client: object): boolean => client === joined || client === pool;
+
+  const query = createQuery((args) => {
+    const scope = findScope<Connection>(isPool);
+    if (scope?.unit.acceptsQueries()) return sendInside(scope, args);
+    if (scope) checkOutside(scope.unit, getAccess(getSql(args[0])));
+    return pool.query(...args);
+  });
+  const checkOut = async (): Promise<Connection> => {
+    const scope = findScope<Connection>(isPool);
+    if (scope?.unit.acceptsQueries()) return lendConnection(scope);
+    const connection = await pool.connect();
+    return checkedConnections.get(connection) ?? checkConnection(connection, isPool);
+  };
+  const connect = (done?: Method): unknown =>
+    done
+      ? void checkOut().then(
+          (connection) => done(undefined, connection, connection.release),
+          (error: unknown) => done(error, undefined, () => undefined),
+        )
+      : checkOut();
+
+  const joined: object = overlay(pool, { query, connect });
+  pools.set(pool, { original, joined }).set(joined, { original, joined });
+  clientAliases.set(joined, pool).set(pool, joined);
+  return joined;
+}
+
+/** Returns a `query` method that reports what `send` throws as the failure of the query. */
+function createQuery(send: (args: unknown[]) => unknown): Method {
+  return (...args) => {
+    // pg runs a callback in the async context of its socket, which may be that of another call.
+    if (typeof args.at(-1) === 'function') args.push(AsyncResource.bind(args.pop() as Method));
+    try {
+      return send(args);
+    } catch (error) {
+      if (hasMethods(args[0], 'submit')) throw error;
+      return replyAsPg(args, () => Promise.reject(error));
+    }
+  };
+}
+
+function sendInside({ tx, unit }: Omit<FencedScope<Connection>, 'client'>, args: unknown[]): unknown {
+  if (hasMethods(args[0], 'submit')) refuse(unit, CURSOR);
+  checkQueryInside(unit, isWrite(getSql(args[0])));
+  return tx.query(...args);
+}
+
+function checkConnection(connection: Connection, isPool: (client: object) => boolean): Connection {
+  const query = createQuery((args) => {
+    const scope = findScope(isPool);
+    // A hand-written client runs the fenced transaction itself on such a connection.
+    if (scope && scope.tx !== view) checkOutside(scope.unit, getAccess(getSql(args[0])));
+    return connection.query(...args);
+  });
+  const view: Connection = overlay(connection, { query });
+  checkedConnections.set(connection, view);
+  return view;
+}
+
+/** Stands in for a connection of the pool. Its BEGIN and COMMIT are not sent, but enclose a part of the unit. */
+function lendConnection({ tx, unit }: FencedScope<Connection>): Connection {
+  let endPart: (() => void) | undefined;
+  const begin = (): Promise<void> =>
+    new Promise((onBegun, onRefused) => {
+      const part = (): Promise<void> => {
+        onBegun();
+        return new Promise((resolve) => (endPart = resolve));
+      };
+      unit.join('transaction', NESTED, part).catch(onRefused);
+    });
+  const end = (commits: boolean): void => {
+    if (endPart && !commits) unit.fail(new LockUsageError(ROLLED_BACK));
+    endPart?.();
+    endPart = undefined;
+  };
+  const control = async (command: string): Promise<object> => {
+    if (command === 'ROLLBACK' || command === 'ABORT') end(false);
+    else if (!unit.acceptsParts) throw createLateQueryError();
+    else if (command === 'COMMIT' || command === 'END') end(true);
+    else if (!endPart) await begin();
+    return { command, rowCount: null, rows: [], fields: [] };
+  };
+  const query = createQuery((args) => {
+    const statements = listStatements(getSql(args[0]), 'postgres').filter(Boolean);
+    for (const statement of statements) {
+      const [, command, options] = CONTROL.exec(statement.toUpperCase()) ?? [];
+      if (command && !options && statements.length === 1) return replyAsPg(args, () => control(command));
+      if (options && (command === 'BEGIN' || command === 'START')) refuse(unit, NESTED_OPTIONS);
+      // A rollback to a savepoint also undoes the queries that other code has sent since.
+      if (command === 'ROLLBACK') unit.fail(new LockUsageError(ROLLED_BACK));
+    }
+    return sendInside({ tx, unit }, args);
+  });
+  return overlay(tx, { query, release: () => end(false) });
+}
