@@ -1,3 +1,5 @@
+import { afterCommit } from 'nestjs-locked';
+
 /** One call of a locked method. It records what the database has told it, to compare that with what is stored. */
 export class Call {
   /** @type {'running' | 'succeeded' | 'failed'} */
@@ -40,8 +42,9 @@ export class Call {
       await this.ledger.service[method](this.keys, async () => {
         // MongoDB runs the method again after a transient error.
         for (const write of this.#writes) write.isUndone = true;
-        await this.write();
-        await makeMistake?.();
+        await this.write(undefined, { hasCallback: true });
+        if (makeMistake) await makeMistake();
+        else if (this.pick([true, false, false])) await this.#transfer();
         if (ending === 'write') await this.write();
         if (ending === 'throw') throw new Error('declined');
       });
@@ -53,9 +56,23 @@ export class Call {
     this.afterwards?.();
   }
 
-  async write(tx = this.ledger.db.current(), { isUndone = false } = {}) {
-    const write = { entry: `${this.id}.${this.#writes.length}`, isUndone, isDone: false };
+  /** Books one half of a transfer in an inner method, which joins the transaction and first runs `before`. */
+  book(amount, before) {
+    return this.ledger.service.fenced(this.keys.at(amount < 0 ? 0 : -1), async () => {
+      await before?.();
+      await this.write(undefined, { amount, hasCallback: true });
+    });
+  }
+
+  async #transfer() {
+    if (this.pick([true, false])) await Promise.all([this.book(-10), this.book(10)]);
+    else await this.book(-10).then(() => this.book(10));
+  }
+
+  async write(tx = this.ledger.db.current(), { isUndone = false, amount = 0, hasCallback = false } = {}) {
+    const write = { entry: `${this.id}.${this.#writes.length}`, isUndone, isDone: false, amount, hasCallback, runs: 0 };
     this.#writes.push(write);
+    if (hasCallback) afterCommit(() => write.runs++);
     // The manual lists this case: after the transaction, `txHost.tx` is the application's client.
     write.isOutside = this.ledger.db.isOutside?.(tx) === true;
     await this.ledger.db.insert(tx, write.entry);
@@ -76,6 +93,13 @@ export class Call {
       const isExpected = this.outcome === 'succeeded' && isDone && !isUndone;
       if (isOutside || this.isExcused || stored.has(entry) === isExpected) continue;
       problems.push(`Rule 1: ${String(this)}, but its write ${entry} is ${isExpected ? 'missing' : 'stored'}.`);
+    }
+    const balance = this.#writes.reduce((sum, { entry, amount }) => sum + (stored.has(entry) ? amount : 0), 0);
+    if (balance !== 0) problems.push(`Rule 5: ${String(this)}, and has changed the total by ${balance}.`);
+    for (const { entry, isUndone, runs } of this.#writes.filter(({ hasCallback }) => hasCallback)) {
+      const [least, most] = [Number(this.outcome === 'succeeded' && !isUndone), Number(stored.has(entry))];
+      if (runs < least || runs > most)
+        problems.push(`Rule 6: ${String(this)}, and the callback of ${entry} ran ${runs} times.`);
     }
     return problems;
   }

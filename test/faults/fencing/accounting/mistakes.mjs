@@ -39,6 +39,10 @@ function leaveChain(call, lastStep) {
   else events.emit('event', start);
 }
 
+async function readSeveralTimes(call, db) {
+  for (let reads = call.pick([0, 1, 5]); reads > 0; reads--) await db.read(db.current());
+}
+
 async function endManually(call, tx) {
   const { controls } = call.ledger.db;
   await attempt(call, () => call.pick(controls)(tx, call));
@@ -140,6 +144,26 @@ const MISTAKES = {
       await attempt(call, () => call.ledger.service[method](keys, () => call.write()));
     },
   },
+  'half a transfer': {
+    weight: 8,
+    async make(call, db) {
+      const debit = () => call.book(-10, () => readSeveralTimes(call, db));
+      const credit = () => call.book(10, () => Promise.reject(new Error('account closed')));
+      const orders = [
+        () => debit().then(credit),
+        () => Promise.all([debit(), credit()]),
+        () => Promise.all([credit(), debit()]),
+      ];
+      await attempt(call, call.pick(orders));
+    },
+  },
+  'a joined call that it does not wait for': {
+    weight: 8,
+    async make(call, db) {
+      await call.book(-10);
+      call.leave(() => call.book(10, () => readSeveralTimes(call, db)));
+    },
+  },
   'a call that it does not wait for': {
     weight: 8,
     async make(call, db) {
@@ -148,7 +172,7 @@ const MISTAKES = {
       const start = () => call.leave(() => inner.run());
       if (call.pick([true, false])) detached(start);
       else call.ledger.events.emit('event', start);
-      for (let reads = call.pick([0, 1, 5]); reads > 0; reads--) await db.read(db.current());
+      await readSeveralTimes(call, db);
     },
   },
 };

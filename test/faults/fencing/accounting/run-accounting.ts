@@ -5,6 +5,8 @@
  * 2. A well-behaved call never fails because of a call on another key.
  * 3. Nothing hangs, and the process does not crash.
  * 4. Afterwards, the pool has all its connections, with their original settings.
+ * 5. Money is conserved: the two inner methods of a transfer are stored together or not at all.
+ * 6. A callback of `afterCommit()` runs only if its transaction has committed, and once if the call succeeds.
  *
  * The seed fixes the calls, but not their timing.
  */
