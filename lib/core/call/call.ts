@@ -24,7 +24,7 @@ export class Call implements Caller, FifoEntry<Call> {
   readonly leases: OwnLease[] = [];
   /** Counts the acquisition, the leases that block a key, and the releases in flight. */
   #pendingWork = 1;
-  #isExtended = false;
+  #extensions = 0;
   #ended: Promise<void> | undefined;
   #resolveEnded: (() => void) | undefined;
   readonly #observed: ObservedCall | undefined;
@@ -104,16 +104,13 @@ export class Call implements Caller, FifoEntry<Call> {
   }
 
   extend(): void {
-    if (this.#pendingWork > 0 && !this.isStopped && !this.#isExtended) {
-      this.#isExtended = true;
-      this.startWork();
-    }
+    if (this.#pendingWork > 0 && !this.isStopped && ++this.#extensions === 1) this.startWork();
   }
 
   endExtension(): void {
-    if (!this.#isExtended) return;
-    this.#isExtended = false;
-    this.endWork();
+    if (this.#extensions === 0) return;
+    this.#extensions = this.isStopped ? 0 : this.#extensions - 1;
+    if (this.#extensions === 0) this.endWork();
   }
 
   /** Only for a call that is still in the list. The promise is created on demand, because only shutdown needs it. */

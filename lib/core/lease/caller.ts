@@ -51,7 +51,7 @@ export interface Caller {
   /** Keeps the call running until a matching `endWork`, for example while a release is in flight. */
   startWork(): void;
   endWork(): void;
-  /** Keeps a running call in its Locker's list until {@link endExtension} is called, or shutdown stops the call. */
+  /** Keeps a running call in its Locker's list until a matching {@link endExtension}, or until shutdown stops the call. */
   extend(): void;
   endExtension(): void;
 }

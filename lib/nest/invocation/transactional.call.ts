@@ -1,7 +1,8 @@
 import { LockUsageError } from '../../core/contract/errors.js';
 import { toStoreKey } from '../../core/contract/key.js';
 import type { Caller } from '../../core/lease/caller.js';
-import { findJoinableLease, getLeaseScope } from '../../core/lease/current-lease.js';
+import { findJoinableLease, getLeaseScope, searchScopes } from '../../core/lease/current-lease.js';
+import type { InternalLease } from '../../core/lease/internal-lease.js';
 import { findByKey } from '../../core/lease/lease-set.js';
 import type { Locker } from '../../core/locker.js';
 import { quote } from '../../core/util/record-text.js';
@@ -34,8 +35,9 @@ export class TransactionalCall {
       const run = (): Promise<unknown> => {
         const { callbacks, fenced } = UnitOfWork.current() as UnitOfWork;
         callbacks.isDeferred = true;
-        // Shutdown waits for the callbacks.
-        const call = fenced[0]?.call;
+        // Shutdown waits for the callbacks. It does not track a reentrant call, but only the holder of its lease.
+        const [first] = fenced;
+        const call = (first?.isReentrant ? findHolder(first) : first)?.call;
         call?.extend();
         this.#attempts.push({ callbacks, call });
         return Promise.resolve(body(held));
@@ -112,4 +114,8 @@ export class TransactionalCall {
       return 'Call the outer fencedTransaction() without `table`, and with the `joinRepositories` of LockModule.';
     return undefined;
   }
+}
+
+function findHolder(joined: Partial<InternalLease>): InternalLease | undefined {
+  return searchScopes(({ leases }) => leases.find((lease) => !lease.isReentrant && joined.isNestedIn?.(lease)));
 }

@@ -57,6 +57,9 @@ export interface TransactionOption {
    * 'nestjs-locked/fencing', or for TypeORM with `currentTransaction()` from 'nestjs-locked/typeorm'. An injected client
    * or repository uses a different connection, unless LockModule has `joinRepositories: true` for TypeORM.
    *
+   * The method joins its caller's transaction if that has fenced all its keys. If it then throws, the transaction rolls
+   * back even if the error is caught. Publish events with `afterCommit()`.
+   *
    * Requires the fence table. See `fencedTransaction`.
    */
   readonly transaction?: boolean | string | undefined;

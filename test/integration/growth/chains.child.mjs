@@ -7,7 +7,7 @@ import { EventEmitter2, EventEmitterModule } from '@nestjs/event-emitter';
 import { once } from 'node:events';
 import pg from 'pg';
 import { DataSource } from 'typeorm';
-import { currentLeases, LockModule, LockService, Locker, memory } from 'nestjs-locked';
+import { afterCommit, currentLeases, Locked, LockModule, LockService, Locker, memory } from 'nestjs-locked';
 import { fencedTransaction, fenceTableDdl, pgTransactions } from 'nestjs-locked/fencing';
 import { fencedTransaction as typeormTransaction } from 'nestjs-locked/typeorm';
 import { countOperations, measureHeap } from './meter.mjs';
@@ -26,19 +26,29 @@ class PollHandler {
 }
 EventsHandler(Polled)(PollHandler);
 
+const pool = new pg.Pool({ connectionString: url, options: '-c synchronous_commit=off' });
+const client = pgTransactions(pool);
+await pool.query(fenceTableDdl('postgres'));
+
+class Outbox {}
+const method = { value: async (work) => await work(), configurable: true, writable: true };
+const decorators = [Locked('relay', { transaction: true, reentrant: true })];
+Object.defineProperty(Outbox.prototype, 'run', Reflect.decorate(decorators, Outbox.prototype, 'run', method));
+
 class AppModule {}
-const imports = [LockModule.forRoot({ backend: memory() }), EventEmitterModule.forRoot(), CqrsModule.forRoot()];
-Module({ imports, providers: [PollHandler] })(AppModule);
+const imports = [
+  LockModule.forRoot({ backend: memory(), transactions: client }),
+  EventEmitterModule.forRoot(),
+  CqrsModule.forRoot(),
+];
+Module({ imports, providers: [PollHandler, Outbox] })(AppModule);
 const app = await NestFactory.createApplicationContext(AppModule, { logger: false });
 const locks = app.get(LockService);
 // The check of the lock order remembers the latest 4,000 keys of nested calls.
 const locker = new Locker(memory(), { checkOrder: false });
 
-const pool = new pg.Pool({ connectionString: url, options: '-c synchronous_commit=off' });
-const client = pgTransactions(pool);
 const extra = { options: '-c synchronous_commit=off' };
 const dataSource = await new DataSource({ type: 'postgres', url, extra }).initialize();
-await pool.query(fenceTableDdl('postgres'));
 
 /** Repeats `call`. Its callback sets a timer for the next call, which starts when this one has ended. */
 function repeat(step, call) {
@@ -67,6 +77,10 @@ const CHAINS = {
         ),
       ),
     ),
+  'timer in a joined method with a callback': (step) => {
+    const outbox = app.get(Outbox);
+    repeat(step, (work) => outbox.run(() => outbox.run(() => [afterCommit(() => work), work()])));
+  },
   'timer with several keys and a listener on their signal': (step) =>
     repeat(step, (work) => locks.using(['a', 'b'], () => [listenToSignal(), work()])),
   'call that overlaps the next one': (step) => {

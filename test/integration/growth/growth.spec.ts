@@ -16,6 +16,7 @@ describe('a chain in which each call starts the next', () => {
     'timer with a transaction of pg',
     'timer with a transaction of TypeORM',
     'timer in a savepoint of a joined transaction',
+    'timer in a joined method with a callback',
     'timer with several keys and a listener on their signal',
     'call that overlaps the next one',
     'event',

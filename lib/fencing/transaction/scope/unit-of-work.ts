@@ -177,7 +177,13 @@ export class UnitOfWork {
     const atStart = this.listSavepoints?.() ?? [];
     this.pending.start();
     try {
-      return await parts.run([...enclosing, part], work);
+      const result = await parts.run([...enclosing, part], work);
+      // Its earlier writes are undone, and its later ones would commit.
+      if (call && isUndone(atStart))
+        throw new LockUsageError(
+          `A nested transaction rolled back while ${name} was still running. Await that call first.`,
+        );
+      return result;
     } catch (cause) {
       const isAwaited = this.state === 'open' || this.#isInPart();
       const savepoints = this.listSavepoints?.().filter((savepoint) => atStart.includes(savepoint));

@@ -2,7 +2,7 @@ import { jest } from '@jest/globals';
 import { type INestApplicationContext, Injectable, Logger, Module } from '@nestjs/common';
 import { EventEmitter2, EventEmitterModule } from '@nestjs/event-emitter';
 import { type ClientSession, type Connection, mongo, Schema } from 'mongoose';
-import { Locked, memory } from 'nestjs-locked';
+import { afterCommit, Locked, memory } from 'nestjs-locked';
 import { clsTransactions, currentTransaction, fencedTransaction, mongooseTransactions } from 'nestjs-locked/fencing';
 import { MongodbReplicaSet } from '../../../support/servers/mongodb-replica-set.js';
 import { Gate } from '../../nest/gate.js';
@@ -52,6 +52,23 @@ describe('Mongoose', () => {
     await expect(shop.sell(() => sell().then(() => Promise.reject(new Error('declined'))))).rejects.toThrow('declined');
     await expect(connection.transaction(() => shop.sell(sell))).rejects.toThrow(/already open on this client/);
     expect(await fixture.remaining()).toBe(9);
+  });
+
+  it('retries after a transient error of a joined method, and runs only the callbacks of the last attempt', async () => {
+    const connection = fixture.connectMongoose();
+    app = await boot({ providers: [Shop] }, { backend: memory(), transactions: mongooseTransactions(connection) });
+    const shop = app.get(Shop);
+    const committed: number[] = [];
+    let attempts = 0;
+    const sell = async () => {
+      const attempt = ++attempts;
+      afterCommit(() => committed.push(attempt));
+      await decrement(connection, currentTransaction(connection));
+      if (attempt === 1)
+        throw new mongo.MongoServerError({ message: 'conflict', errorLabels: ['TransientTransactionError'] });
+    };
+    await shop.sell(() => shop.sell(sell));
+    expect([committed, await fixture.remaining()]).toEqual([[2], 9]);
   });
 
   it("gives an event listener a transaction of its own while the publisher's is open", async () => {

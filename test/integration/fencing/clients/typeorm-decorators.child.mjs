@@ -1,14 +1,15 @@
 // Prints the outcomes of locked methods that use `joinRepositories` together with the transactions of another package.
-import { ClsPluginTransactional, TransactionHost } from '@nestjs-cls/transactional';
+import { ClsPluginTransactional, Transactional, TransactionHost } from '@nestjs-cls/transactional';
 import { Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { TypeOrmModule } from '@nestjs/typeorm';
 import { ClsModule } from 'nestjs-cls';
-import { Locked, LockModule, memory } from 'nestjs-locked';
+import { afterCommit, Locked, LockModule, LockService, memory } from 'nestjs-locked';
+import { bindLocks } from 'nestjs-locked/testing';
 import { DataSource, EntitySchema } from 'typeorm';
 import { importFrom } from './open-client.mjs';
 
-const [library, url, mode] = process.argv.slice(2);
+const [library, url, mode, placement] = process.argv.slice(2);
 const Account = new EntitySchema({
   name: 'accounts',
   columns: { id: { type: 'int', primary: true }, balance: { type: 'int' } },
@@ -42,7 +43,12 @@ async function startWithCls() {
   const adapter = new TransactionalAdapterTypeOrm({ dataSourceToken: DataSource });
   const app = await start(ClsModule.forRoot({ plugins: [new ClsPluginTransactional({ adapter })] }));
   const host = app.get(TransactionHost);
-  return { app, nest: (work) => host.withTransaction(work), getAccounts: () => host.tx.getRepository(Account) };
+  return {
+    app,
+    decorator: Transactional(),
+    nest: (work) => host.withTransaction(work),
+    getAccounts: () => host.tx.getRepository(Account),
+  };
 }
 
 async function startWithTransactional() {
@@ -50,10 +56,22 @@ async function startWithTransactional() {
   transactional.initializeTransactionalContext({ storageDriver: mode });
   const app = await start();
   const accounts = transactional.addTransactionalDataSource(app.get(DataSource)).getRepository(Account);
-  return { app, nest: transactional.runInTransaction, getAccounts: () => accounts };
+  return {
+    app,
+    decorator: transactional.Transactional(),
+    onCommit: transactional.runOnTransactionCommit,
+    nest: transactional.runInTransaction,
+    getAccounts: () => accounts,
+  };
 }
 
-const { app, nest, getAccounts } = await (library === 'nestjs-cls' ? startWithCls() : startWithTransactional());
+const {
+  app,
+  decorator,
+  onCommit = afterCommit,
+  nest,
+  getAccounts,
+} = await (library === 'nestjs-cls' ? startWithCls() : startWithTransactional());
 const decline = () => Promise.reject(new Error('declined'));
 
 async function deposit(id) {
@@ -65,7 +83,25 @@ async function deposit(id) {
   if (id === 2) await decline();
 }
 
-if (mode !== 'unjoined') {
+/** The inner transactions join that of the decorator, so they may overlap. */
+async function depositInParallel(id) {
+  const add = async (amount) => {
+    await getAccounts().increment({ id }, 'balance', amount);
+    onCommit(() => console.log(`hook ${id}`));
+  };
+  await Promise.all([nest(() => add(1)), nest(() => add(2))]);
+  if (id === 2) await decline();
+}
+
+if (placement === 'below') {
+  class Teller {}
+  const decorators = [Locked('account:<0>', { transaction: true }), decorator];
+  const method = { value: depositInParallel, configurable: true, writable: true };
+  Object.defineProperty(Teller.prototype, 'deposit', Reflect.decorate(decorators, Teller.prototype, 'deposit', method));
+  const teller = bindLocks(new Teller(), app.get(LockService));
+  await teller.deposit(2).catch(({ message }) => console.log(message));
+  await teller.deposit(1);
+} else if (mode !== 'unjoined') {
   const results = await Promise.allSettled([1, 2, 3].map((id) => app.get(Bank).change(id, deposit)));
   console.log(results.map(({ reason }) => reason?.message ?? 'committed').join());
 }

@@ -3,8 +3,8 @@ import { installClient, useBank } from './bank.fixture.js';
 
 const bank = useBank('postgres');
 
-const runChild = (library: string, mode: string) =>
-  runNode(['test/integration/fencing/clients/typeorm-decorators.child.mjs', library, bank.url, mode]);
+const runChild = (library: string, ...modes: string[]) =>
+  runNode(['test/integration/fencing/clients/typeorm-decorators.child.mjs', library, bank.url, ...modes]);
 
 beforeAll(() => installClient('clients'), 600_000);
 
@@ -16,6 +16,17 @@ it.each([
   expect(await runChild(library, mode)).toEqual({ code: 0, output: 'committed,declined,committed\n' });
   expect(await bank.balances()).toEqual([113, 100, 113]);
 });
+
+it.each([
+  ['typeorm-transactional', 'ASYNC_LOCAL_STORAGE'],
+  ['nestjs-cls', 'joined'],
+])(
+  '@Transactional() of %s below @Locked allows parallel inner calls, and runs no hook after an error',
+  async (library, mode) => {
+    expect(await runChild(library, mode, 'below')).toEqual({ code: 0, output: 'declined\nhook 1\nhook 1\n' });
+    expect(await bank.balances()).toEqual([103, 100, 100]);
+  },
+);
 
 it("warns about TypeORM's adapter for nestjs-cls without joinRepositories", async () => {
   const output = expect.stringMatching(/Bank\.change.*neither fenced nor rolled back.*joinRepositories/);
