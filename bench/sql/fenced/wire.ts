@@ -5,9 +5,10 @@ import { monotonicMs } from '../../support/monotonic.js';
 /**
  * Runs `work` with a proxy for the server, which appends the time of each request to `requests`. The drivers send a
  * request with one write, so each chunk from a client is a round trip, whether or not the caller awaits its reply.
+ * It imitates a direct connection, because behind a proxy BEGIN takes a round trip of its own.
  */
 export async function withProxy<T>(url: string, requests: number[], work: (proxy: TcpProxy) => Promise<T>): Promise<T> {
-  const proxy = await TcpProxy.start(url);
+  const proxy = await TcpProxy.start(url, { imitatesDirect: true });
   proxy.filter((direction, chunk) => {
     if (direction === 'toServer') requests.push(monotonicMs());
     return chunk;

@@ -14,6 +14,11 @@ export interface AddedToxic {
   remove(): void;
 }
 
+interface ProxyOptions {
+  /** Imitates a direct connection to PostgreSQL: `inet_client_port()` returns the client's port instead of the proxy's. */
+  readonly imitatesDirect?: boolean;
+}
+
 /** A TCP proxy on a loopback port that injects network faults between clients and a server. */
 export class TcpProxy {
   readonly #connections = new Set<ProxyConnection>();
@@ -27,14 +32,15 @@ export class TcpProxy {
   private constructor(
     private readonly server: URL,
     private readonly port: number,
+    private readonly options: ProxyOptions,
   ) {
     this.#target = server;
   }
 
   /** Starts a proxy for the server at the URL, whatever its protocol. */
-  static async start(url: string): Promise<TcpProxy> {
+  static async start(url: string, options: ProxyOptions = {}): Promise<TcpProxy> {
     const [port = 0] = await freePorts(1);
-    const proxy = new TcpProxy(new URL(url), port);
+    const proxy = new TcpProxy(new URL(url), port, options);
     await proxy.#listen();
     return proxy;
   }
@@ -142,9 +148,10 @@ export class TcpProxy {
   }
 
   #accept(client: Socket): void {
-    const connection = new ProxyConnection(client, this.#target, (direction, chunk) =>
-      this.#filter ? this.#filter(direction, chunk) : chunk,
-    );
+    const connection = new ProxyConnection(client, this.#target, (direction, chunk) => {
+      const data = this.options.imitatesDirect && direction === 'toServer' ? insertClientPort(chunk, client) : chunk;
+      return this.#filter ? this.#filter(direction, data) : data;
+    });
     for (const entry of this.#toxics) connection.add(entry);
     this.#connections.add(connection);
     this.#accepted++;
@@ -155,4 +162,10 @@ export class TcpProxy {
     this.#toxics.delete(entry);
     for (const connection of this.#connections) connection.remove(entry);
   }
+}
+
+/** Keeps the length of the request, which is also in its header. */
+function insertClientPort(request: Buffer, { remotePort }: Socket): Buffer {
+  const toPort = (call: string): string => String(remotePort).padEnd(call.length);
+  return Buffer.from(request.toString('latin1').replaceAll('inet_client_port()', toPort), 'latin1');
 }

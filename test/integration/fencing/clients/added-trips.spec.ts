@@ -57,7 +57,7 @@ describe.each(ENGINES)('the round trips of a fenced transaction on %s', (engine)
   }
 
   beforeEach(async () => {
-    proxy = await TcpProxy.start(bank.url);
+    proxy = await TcpProxy.start(bank.url, { imitatesDirect: true });
     let request = '';
     proxy.filter((direction, chunk) => {
       if (direction === 'toServer') request += chunk.toString();
