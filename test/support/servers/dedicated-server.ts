@@ -30,6 +30,11 @@ export abstract class DedicatedServer {
     return this.server.exited;
   }
 
+  /** Reports what the current server process writes to stderr from now on. */
+  onLog(listener: (text: string) => void): void {
+    this.server.onLog(listener);
+  }
+
   /** Kills the server with SIGKILL. Replies in flight are lost. */
   kill(): Promise<void> {
     return this.server.kill();

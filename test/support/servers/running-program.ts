@@ -5,6 +5,7 @@ import { signalTree } from '../processes/signal-tree.js';
 export interface RunningProgram {
   /** Resolves when the process exits, for any reason. */
   readonly exited: Promise<unknown>;
+  onLog(listener: (text: string) => void): void;
   signal(signal: 'SIGSTOP' | 'SIGCONT'): void;
   /** Kills the process with SIGKILL, and resolves when it has exited. Safe to call twice. */
   kill(): Promise<void>;
@@ -39,6 +40,7 @@ export async function runProgram(
   if (!ready.test(output)) throw new Error(`${program} exited before it was ready. Output:\n${output}`);
   return {
     exited: ended,
+    onLog: (listener) => void child.stderr.on('data', listener),
     signal: (signal) => signalTree(child, signal),
     kill: async () => {
       signalTree(child, 'SIGKILL');

@@ -41,6 +41,11 @@ export class ServerProgram {
     return this.running.exited;
   }
 
+  /** Reports what the current server process writes to stderr from now on. */
+  onLog(listener: (text: string) => void): void {
+    this.running.onLog(listener);
+  }
+
   /** Kills the server with SIGKILL. Its data folder is kept. */
   kill(): Promise<void> {
     return this.running.kill();
