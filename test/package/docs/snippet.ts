@@ -14,6 +14,9 @@ export interface Snippet {
   readonly kind: 'file' | 'statements' | 'members';
 }
 
+/** Its tests need a server, so database-tests.tools.spec.ts runs them. */
+export const DATABASE_TESTS_PAGE = 'docs/guides/database-tests.md';
+
 const FENCES = /^```ts\n(?<code>.*?)^```$/gms;
 const FILE_NAME = /^\/\/ (?<file>[\w./-]+\.ts)\n/;
 

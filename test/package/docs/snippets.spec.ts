@@ -6,7 +6,7 @@ import type { INestApplication, Type } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { Assembler, OUTPUT_DIR } from './program.js';
 import { canRun, hasTests, run } from './run.js';
-import { readPages } from './snippet.js';
+import { DATABASE_TESTS_PAGE, readPages } from './snippet.js';
 import { typeCheck } from './type-check.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
 
@@ -61,7 +61,9 @@ describe('runs the snippet, which needs no server, at', () => {
   );
 });
 
-for (const program of programs.filter(hasTests)) await import(program.path);
+for (const program of programs.filter(hasTests)) {
+  if (program.snippet.page !== DATABASE_TESTS_PAGE) await import(program.path);
+}
 
 describe('the example of README.md that needs no server', () => {
   it('has the same text as the files in scripts/apps/example', () => {

@@ -1,0 +1,7 @@
+import type { DataSource } from 'typeorm';
+
+export declare class TransactionalTestContext {
+  constructor(dataSource: DataSource);
+  start(): Promise<void>;
+  finish(): Promise<void>;
+}
