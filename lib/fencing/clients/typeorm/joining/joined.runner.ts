@@ -142,12 +142,13 @@ export class JoinedRunner {
 
   async #finish(outcome: 'released' | 'rolled back'): Promise<void> {
     const { stack } = this.#lender;
+    const isRequested = stack.hasRequestedSavepoint(this.#self);
     const hasLooseWrites = !this.#isManual && this.#hasWritten;
     this.#isManual = true;
     if (stack.hasSavepoint(this.#self)) await stack.finish(this.#self, outcome);
     else if (outcome === 'rolled back' && this.#isImplicit) stack.fail(OVERLAPPED_SAVE);
     else if (outcome === 'rolled back' && hasLooseWrites) stack.fail(NOTHING_TO_ROLL_BACK);
-    this.#isImplicit &&= stack.hasSavepoint(this.#self);
+    this.#isImplicit &&= isRequested;
   }
 }
 

@@ -100,6 +100,11 @@ export class SavepointStack {
     return [...listEntered(this.id), ...manual];
   }
 
+  /** Whether the runner has a savepoint that the application has asked for. */
+  hasRequestedSavepoint(runner: QueryRunner): boolean {
+    return this.#open.some(({ owner, savepoint }) => owner === runner && !savepoint.isOptional);
+  }
+
   hasSavepoint(runner: QueryRunner): boolean {
     return this.#open.some(({ owner }) => owner === runner);
   }
