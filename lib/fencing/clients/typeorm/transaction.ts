@@ -140,6 +140,8 @@ export async function runAndCommit<T>(
     monitor.phase = 'before commit';
     if (!running.isIdle) await running.waitUntilIdle();
     monitor.assertOpen();
+    // After a failed COMMIT, that tool would apply our ROLLBACK to its own transaction.
+    if (postgres?.isSavepoint) await runner.query('SELECT 1');
     assertHeld?.();
     try {
       await monitor.commit((send) => sendCommit(() => send(commitSql)));
