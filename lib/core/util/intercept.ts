@@ -9,6 +9,7 @@ interface Patch {
   /** Set if {@link intercept} may replace the interceptor. */
   target: object | undefined;
   readonly method: Method;
+  readonly isOwn: boolean;
   readonly wrapper: Method;
   interceptor: Interceptor | undefined;
 }
@@ -19,7 +20,7 @@ const PATCH = Symbol('patch');
  * Intercepts a method of one object, if it has that method. This replaces an earlier interception, because a pooled
  * connection can reach its next transaction before the previous one has cleaned up.
  *
- * @returns a function that ends the interception. The wrapper stays, and passes calls on until the next interception:
+ * @returns a function that ends the interception. The wrapper of an inherited method stays, and passes calls on:
  * other code may have wrapped it since, and deleting a property slows down every later use of the object.
  */
 export function intercept(target: object, name: string, interceptor: Interceptor): () => void {
@@ -30,7 +31,10 @@ export function intercept(target: object, name: string, interceptor: Interceptor
   patch.target = target;
   patch.interceptor = interceptor;
   return () => {
-    if (patch.interceptor === interceptor) patch.interceptor = undefined;
+    if (patch.interceptor !== interceptor) return;
+    patch.interceptor = undefined;
+    // A tracer that no longer finds its wrapper would add another one at each checkout.
+    if (patch.isOwn && Reflect.get(target, name) === patch.wrapper) Reflect.set(target, name, patch.method);
   };
 }
 
@@ -55,7 +59,7 @@ function install(target: object, name: string, method: Method): Patch {
     if (!patch.interceptor) return Reflect.apply(original, this, args);
     return patch.interceptor(args, (...values) => Reflect.apply(original, this ?? target, values), this);
   }
-  const patch: Patch = { target: undefined, method, wrapper, interceptor: undefined };
+  const patch: Patch = { target: undefined, method, isOwn: !source, wrapper, interceptor: undefined };
   wrapper[PATCH] = patch;
   // Keeps the members of a test's spy visible.
   if (Object.keys(method).length > 0) Object.setPrototypeOf(wrapper, method);
