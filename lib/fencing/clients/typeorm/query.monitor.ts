@@ -56,12 +56,14 @@ export class QueryMonitor {
   /** Until this is set, a subscriber or a listener could return the connection with its transaction still open. */
   mayRelease = false;
   readonly running = new PendingWork();
-  readonly isUnmodified: boolean;
+  isUnmodified: boolean;
   #lastFailure: { readonly error: unknown } | undefined;
   /** The error after which the transaction must not commit. */
   #abortedBy: { readonly error: unknown } | undefined;
   #sendCommit: SendCommit | undefined;
-  readonly #send: Query;
+  #send: Query;
+  readonly #wrapper: unknown;
+  readonly #stopIntercepting: () => void;
 
   /** @param fencedOn The engine of a fenced transaction. The callback of a plain one may end it manually. */
   constructor(
@@ -71,7 +73,8 @@ export class QueryMonitor {
     this.isUnmodified = isUnmodified(runner);
     this.#send = Reflect.get(runner, 'query') as Query;
     Reflect.set(runner, MONITOR, this);
-    intercept(runner, 'query', (args) => this.query(runner, args));
+    this.#stopIntercepting = intercept(runner, 'query', (args) => this.query(runner, args));
+    this.#wrapper = Reflect.get(runner, 'query');
     // On SQLite, TypeORM itself releases the one runner, which has no effect.
     if (fencedOn === undefined || fencedOn === 'sqlite') return;
     intercept(runner, 'release', (_, release) => {
@@ -84,6 +87,18 @@ export class QueryMonitor {
   /** Returns the monitor of a transaction's own runner, or of a joined one. */
   static of(runner: QueryRunner | undefined): QueryMonitor | undefined {
     return (runner as { [MONITOR]?: QueryMonitor } | undefined)?.[MONITOR];
+  }
+
+  /** If a subscriber has wrapped `query()` at BEGIN, the monitor moves in front of that wrapper. */
+  startCallback(): void {
+    const { runner } = this;
+    this.phase = 'callback';
+    const query = Reflect.get(runner, 'query') as Query;
+    if (query === this.#wrapper) return;
+    this.#stopIntercepting();
+    this.#send = query;
+    this.isUnmodified = false;
+    intercept(runner, 'query', (args) => this.query(runner, args));
   }
 
   /** Checks and sends a query of the transaction's own runner, or of a joined one. */

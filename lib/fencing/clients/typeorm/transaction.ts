@@ -133,7 +133,7 @@ export async function runAndCommit<T>(
   const commitSql = postgres && !postgres.isSavepoint ? 'SELECT 1; COMMIT' : 'COMMIT';
   let hasSucceeded = false;
   try {
-    monitor.phase = 'callback';
+    monitor.startCallback();
     const result = await work(runner.manager);
     monitor.joined?.stack.assertComplete();
     monitor.joined?.stack.end();
