@@ -120,7 +120,8 @@ export class QueryMonitor {
       if (isOwnCommit && this.#sendCommit && !this.outcome) return await this.#commit(this.#sendCommit, args);
       if (/^ROLLBACK$/i.test(sql)) return await this.#rollBack(args);
       // Loggers and subscribers see the sender. Only the transaction's runner has a subclass's state, or knows of a release.
-      const result = await this.#send.apply(this.isUnmodified && !this.runner.isReleased ? runner : this.runner, args);
+      const sender = this.isUnmodified && !this.runner.isReleased && !runner.isReleased ? runner : this.runner;
+      const result = await this.#send.apply(sender, args);
       this.#followSavepoints(sql);
       return result;
     } catch (error) {
