@@ -26,27 +26,28 @@ const classes = new WeakMap<object, typeof JoinedRunner>();
 
 /** A runner with its own manager, events and savepoints. Its other members are those of the transaction's runner. */
 export class JoinedRunner {
+  // No #private members, because they would throw behind an application's Proxy.
   isReleased = false;
-  readonly #self = this as unknown as QueryRunner;
-  readonly #lender: Lender;
-  readonly #parent: QueryRunner;
+  private readonly self = this as unknown as QueryRunner;
+  private readonly lender: Lender;
+  private readonly parent: QueryRunner;
   /** Whether the application has connected the runner, or has controlled a transaction on it. */
-  #isManual = false;
-  #hasWritten = false;
-  #queryCount = 0;
-  #saveCount = 0;
+  private isManual = false;
+  private hasWritten = false;
+  private queryCount = 0;
+  private saveCount = 0;
   /** Whether TypeORM has begun a transaction for a `save()`. */
-  #isImplicit = false;
+  private isImplicit = false;
 
   constructor(lender: Lender, parent: QueryRunner | undefined) {
-    this.#lender = lender;
-    this.#parent = parent ?? this.#self;
+    this.lender = lender;
+    this.parent = parent ?? this.self;
   }
 
   /** @param parent The runner on which the application has called `transaction()`. */
   static create(lender: Lender, parent: QueryRunner | undefined): QueryRunner {
     const root = lender.monitor.runner;
-    const runner = new (getClass(Object.getPrototypeOf(root) as object))(lender, parent).#self;
+    const runner = new (getClass(Object.getPrototypeOf(root) as object))(lender, parent).self;
     const [from, to] = [root, runner] as unknown as [Record<string, unknown>, Record<string, unknown>];
     for (const name of Object.keys(root)) if (!OWN_MEMBERS.has(name)) to[name] = from[name];
     to['broadcaster'] = Reflect.construct(root.broadcaster.constructor, [runner]);
@@ -56,79 +57,79 @@ export class JoinedRunner {
 
   /** Whether the runner's queries run in a fenced transaction, whatever its `isTransactionActive` reports. */
   static is(runner: object): runner is JoinedRunner {
-    return #lender in runner;
+    return 'lender' in runner;
   }
 
   /** Runs a method such as `save()`, which begins a transaction if the runner reports none. */
   static async runSave(runner: JoinedRunner, save: () => unknown): Promise<unknown> {
-    runner.#saveCount++;
+    runner.saveCount++;
     try {
       return await save();
     } finally {
-      runner.#saveCount--;
+      runner.saveCount--;
     }
   }
 
   get [MONITOR](): QueryMonitor {
-    return this.#lender.monitor;
+    return this.lender.monitor;
   }
 
   get dataSource(): DataSource {
-    return this.#lender.dataSource;
+    return this.lender.dataSource;
   }
 
   get connection(): DataSource {
-    return this.#lender.dataSource;
+    return this.lender.dataSource;
   }
 
   /** TypeORM's own runners must report one, or each `save()` would begin a savepoint, and locking reads would be refused. */
   get isTransactionActive(): boolean {
-    return !this.#isManual || this.#isImplicit || this.#lender.stack.hasSavepoint(this.#self);
+    return !this.isManual || this.isImplicit || this.lender.stack.hasSavepoint(this.self);
   }
 
   connect(): Promise<unknown> {
     // TypeORM itself calls this for each query.
-    if (this.#queryCount === 0) {
-      if (this.#isLate()) return Promise.reject(createLateQueryError());
-      this.#isManual = true;
+    if (this.queryCount === 0) {
+      if (this.isLate()) return Promise.reject(createLateQueryError());
+      this.isManual = true;
     }
-    return this.#lender.monitor.runner.connect();
+    return this.lender.monitor.runner.connect();
   }
 
   async query(...args: unknown[]): Promise<unknown> {
-    if (this.#isLate()) throw createLateQueryError();
-    this.#hasWritten ||= isWrite(String(args[0]));
-    this.#queryCount++;
+    if (this.isLate()) throw createLateQueryError();
+    this.hasWritten ||= isWrite(String(args[0]));
+    this.queryCount++;
     try {
-      return await this.#lender.monitor.query(this.#self, args);
+      return await this.lender.monitor.query(this.self, args);
     } finally {
-      this.#queryCount--;
+      this.queryCount--;
     }
   }
 
   async stream(...args: unknown[]): Promise<unknown> {
-    if (this.#isLate()) throw createLateQueryError();
-    return await this.#lender.stream(this.#self, args);
+    if (this.isLate()) throw createLateQueryError();
+    return await this.lender.stream(this.self, args);
   }
 
   async startTransaction(level?: string): Promise<void> {
-    if (this.#isLate()) throw createLateQueryError();
-    if (this.#saveCount > 0 && !this.isTransactionActive && level === undefined) {
-      this.#isImplicit = true;
+    if (this.isLate()) throw createLateQueryError();
+    if (this.saveCount > 0 && !this.isTransactionActive && level === undefined) {
+      this.isImplicit = true;
       // A rollback to a savepoint would also undo the other saves.
-      if (this.#saveCount === 1) await this.#lender.stack.begin(this.#self, this.#self, { isOptional: true });
+      if (this.saveCount === 1) await this.lender.stack.begin(this.self, this.self, { isOptional: true });
     } else {
-      this.#isManual = true;
-      await this.#lender.begin(this.#self, this.#parent, level);
+      this.isManual = true;
+      await this.lender.begin(this.self, this.parent, level);
     }
   }
 
   commitTransaction(): Promise<void> {
-    return this.#finish('released');
+    return this.finish('released');
   }
 
   rollbackTransaction(): Promise<void> {
-    return this.#finish('rolled back');
+    return this.finish('rolled back');
   }
 
   release(): Promise<void> {
@@ -136,19 +137,19 @@ export class JoinedRunner {
     return Promise.resolve();
   }
 
-  #isLate(): boolean {
-    return this.isReleased || this.#lender.stack.hasEnded;
+  private isLate(): boolean {
+    return this.isReleased || this.lender.stack.hasEnded;
   }
 
-  async #finish(outcome: 'released' | 'rolled back'): Promise<void> {
-    const { stack } = this.#lender;
-    const isRequested = stack.hasRequestedSavepoint(this.#self);
-    const hasLooseWrites = !this.#isManual && this.#hasWritten;
-    this.#isManual = true;
-    if (stack.hasSavepoint(this.#self)) await stack.finish(this.#self, outcome);
-    else if (outcome === 'rolled back' && this.#isImplicit) stack.fail(OVERLAPPED_SAVE);
+  private async finish(outcome: 'released' | 'rolled back'): Promise<void> {
+    const { stack } = this.lender;
+    const isRequested = stack.hasRequestedSavepoint(this.self);
+    const hasLooseWrites = !this.isManual && this.hasWritten;
+    this.isManual = true;
+    if (stack.hasSavepoint(this.self)) await stack.finish(this.self, outcome);
+    else if (outcome === 'rolled back' && this.isImplicit) stack.fail(OVERLAPPED_SAVE);
     else if (outcome === 'rolled back' && hasLooseWrites) stack.fail(NOTHING_TO_ROLL_BACK);
-    this.#isImplicit &&= isRequested;
+    this.isImplicit &&= isRequested;
   }
 }
 
