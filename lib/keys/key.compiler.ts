@@ -11,7 +11,7 @@ export interface CompiledKey {
   /** The original template. Used as the telemetry label, because the number of distinct keys is unbounded. */
   readonly template: string;
   /** Messages about parts of the template that are valid but probably unintended. */
-  readonly warnings: readonly string[];
+  readonly warnings: readonly { readonly id: 'key-route-style' | 'key-renamed-parameter'; readonly message: string }[];
   /**
    * Builds the key for one call. The core validates the length and format of the complete key.
    *
@@ -46,9 +46,13 @@ export function compileKey(
     (name) =>
       `has :${name}, which is literal text, so calls with different values of \`${name}\` share one lock. Write <${name}> to insert the parameter's value.`,
   );
+  const nameWarnings = args.flatMap(({ warning }) => warning ?? []);
   return {
     template,
-    warnings: [...routeWarnings, ...args.flatMap(({ warning }) => warning ?? [])].map((text) => `${subject} ${text}`),
+    warnings: [
+      ...routeWarnings.map((text) => ({ id: 'key-route-style' as const, message: `${subject} ${text}` })),
+      ...nameWarnings.map((text) => ({ id: 'key-renamed-parameter' as const, message: `${subject} ${text}` })),
+    ],
     resolve: (values) =>
       literals.reduce((key, literal, index) => {
         const argument = args[index - 1];

@@ -6,8 +6,9 @@ export function captureWarnings(): readonly string[] {
   let spy: { mockRestore(): void };
   beforeEach(() => {
     warnings.length = 0;
-    spy = jest.spyOn(process, 'emitWarning').mockImplementation((message, options) => {
-      warnings.push(`${String((options as { code?: string } | undefined)?.code)} ${String(message)}`);
+    spy = jest.spyOn(process, 'emitWarning').mockImplementation((warning, options) => {
+      const { code } = (typeof warning === 'string' ? Object(options) : warning) as { code?: string };
+      warnings.push(`${String(code)} ${typeof warning === 'string' ? warning : warning.message}`);
     });
   });
   afterEach(() => spy.mockRestore());

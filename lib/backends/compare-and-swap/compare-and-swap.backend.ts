@@ -112,7 +112,7 @@ class CompareAndSwapBackend implements LockBackend {
         this.#hasWarnedOfWatch = true;
         const message = `The lock backend '${this.name}' could not watch a key, so its waiter polls instead. Locks still work. Check the connection and the privileges.`;
         // A driver's own message may contain credentials.
-        warn('STORE', message, isLockError(error) ? error.message : undefined);
+        warn('store-watch-failed', message, isLockError(error) ? error.message : undefined);
       }
     };
   }

@@ -20,7 +20,7 @@ export async function runStartupChecks(collection: LockCollection): Promise<void
   await warnIfSharded(collection);
   if (indexError === undefined || (await hasTtlIndex(collection))) return;
   warn(
-    'MONGODB',
+    'mongodb-no-ttl-index',
     `The MongoDB collection '${collection.namespace}' has no TTL index, and the backend could not create it. Locks work, but the documents of idle keys are never deleted. ` +
       `Grant the createIndex action, or run: db.getCollection('${collection.collectionName}').createIndex({ purgeAt: 1 }, { expireAfterSeconds: 0 })`,
     indexError.message,
@@ -66,7 +66,7 @@ async function warnIfSharded({ db }: LockCollection): Promise<void> {
   });
   if (reply['msg'] !== 'isdbgrid') return;
   warn(
-    'MONGODB',
+    'mongodb-sharded',
     'This MongoDB cluster is sharded, so leases are counted on the clock of each mongos. A router whose clock is ahead can grant a lock that is still held. Keep the clocks of all routers in sync, and use fencing.',
   );
 }

@@ -13,6 +13,7 @@ import { RedisMarks } from './redis.marks.js';
 import { encodeOwner } from './protocol/owner.js';
 import { WakeChannel, type WakeListener } from './wake-channel.js';
 import { RedisWaiter } from './redis.waiter.js';
+import type { OnWarning } from '../../core/backend/backend-warnings.js';
 
 export interface RedisSettings {
   readonly source: ClientSource;
@@ -28,7 +29,7 @@ export interface RedisSettings {
   readonly minReplicas: number;
   /** Whether a server that may evict locks causes an error instead of a warning. */
   readonly strict: boolean;
-  readonly onWarning: (message: string) => void;
+  readonly onWarning: OnWarning;
 }
 
 /** Limits the size of `#pendingLeaves`. It is enough for all the requests that one connection can have in flight. */
@@ -127,6 +128,7 @@ export class RedisBackend implements LockBackend, WakeListener {
 
   onSubscribeDenied(): void {
     this.#settings.onWarning(
+      'redis-subscribe-denied',
       'The Redis user is not allowed to subscribe to nestjs-locked:wake:*, so waiters fall back to polling. ' +
         'SECURITY.md lists the required privileges.',
     );

@@ -4,7 +4,7 @@ import { type ConfiguredDuration, parseDuration } from '../../core/contract/dura
 import { checkDriverVersion } from '../../core/backend/driver-package.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { isReservedKey } from '../../core/operations/record-keys.js';
-import { warn } from '../../core/util/warn.js';
+import { parseOnWarning } from '../../core/backend/backend-warnings.js';
 import { findPublicServers } from './public-servers.js';
 import { type Recipe, RECIPES } from './recipe/lock-node.js';
 import { encodePathSegment } from './client/nodes.js';
@@ -82,15 +82,16 @@ export function openZookeeper(
   // The version must match exactly, because this backend depends on the client's internals.
   checkDriverVersion('node-zookeeper-client', { exact: '1.1.3' }, 'zookeeper');
   assertKnownOptions(options, OPTIONS);
-  const { url, root = '/locks', pathOf, containers = true, onWarning = (text) => warn('ZOOKEEPER', text) } = options;
+  const { url, root = '/locks', pathOf, containers = true } = options;
   if (pathOf !== undefined && typeof pathOf !== 'function')
     throw new LockOptionsError('pathOf', 'must be a function that returns the znode path for a key.');
   parseBoolean('containers', containers);
-  if (typeof onWarning !== 'function') throw new LockOptionsError('onWarning', 'must be a function.');
+  const onWarning = parseOnWarning(options.onWarning);
   const { servers, chroot, credentials, session } = parseZookeeperUrl(parseString('url', url));
   const publicServers = findPublicServers(servers);
   if (publicServers.length > 0) {
     onWarning(
+      'zookeeper-unencrypted',
       `The ZooKeeper connection to ${publicServers.map(({ host }) => host).join(', ')} is not encrypted, ` +
         'because the client has no TLS support. Connect through a private network or a tunnel.',
     );

@@ -42,7 +42,7 @@ const AT_SIGN_IN_QUERY = /^[^/]*\/\/(?:[^/?@]*\?(?:[^@]*&)?\w*(?:password|userna
 export function warnIfCredentialsAreAmbiguous(url: string, option = 'url'): void {
   if (!hasPasswordInPath(url) && !AT_SIGN_IN_QUERY.test(url)) return;
   warn(
-    'URL',
+    'url-ambiguous',
     `Option \`${option}\` is ambiguous, probably because the password or user name contains a special character. Percent-encode it: write @ as %40, / as %2F, # as %23 and ? as %3F, and put user:password@ before the host. ` +
       "If the @ belongs to the path, write the host's port or its fully qualified name.",
   );

@@ -76,7 +76,7 @@ export class PublisherWait {
 /** Warns once per method. A call without one is identified by its callback, and by its key up to the first ID. */
 function warnAboutJoin(settings: Settings, { key, storeKey }: InternalLease, callback: object): void {
   warnOnce(
-    'REENTRANCY',
+    'reentrancy-handler-joined',
     `The lease on ${quote(storeKey)} was joined by ${describeCaller(settings)} in an event handler, because the event's publisher held it until the end of \`wait\`, or was waiting for another lock of the handler. Both may run at the same time. If the publisher waits for the handler, set \`reentrant: true\`. Otherwise set \`reentrant: false\` and a longer \`wait\`.`,
     settings.method ?? [settings.label, key.split(/[:\d]/, 1), Function.prototype.toString.call(callback)].join('\n'),
   );

@@ -54,7 +54,7 @@ export class UnawaitedJoinDetector {
       if (!isUnawaited(leases, joined)) return;
       this.#checksLeft.set(method, -1);
       warn(
-        'REENTRANCY',
+        'reentrancy-unawaited-call',
         `The lease on ${quote(joined.storeKey)} was joined by ${describeCaller(joined.settings)}, but its holder does not seem to wait for that call, so both may run at the same time. Start the call inside detached(), or set \`reentrant: false\`, to make it wait for the lock. If the holder does wait for it, set \`reentrant: true\`.`,
       );
     };

@@ -82,7 +82,7 @@ export class LockOrderChecker {
         const errorContext = { key: second.key, backend: this.backend, held: [first.key] };
         const error = createLockOrderError(describeCall(call), describeCall(earlier), errorContext);
         if (!onlyWarns) throw error;
-        warnOnce('REENTRANCY', error.message);
+        warnOnce('reentrancy-lock-order', error.message);
       }
     }
     if (!onlyWarns) this.#record(signature, call);

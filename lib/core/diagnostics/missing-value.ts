@@ -11,7 +11,7 @@ export function warnAboutMissingValues(keys: unknown): void {
     const match = typeof key === 'string' && key.length <= MAX_KEY_BYTES && MISSING_VALUE.exec(key);
     if (!match) continue;
     warnOnce(
-      'KEY',
+      'key-missing-value',
       `The lock key ${quote(key)} contains \`${match[0]}\`, so a value is probably missing or has the wrong type. All such calls share this key, and once() runs only the first of them. Validate the value before you build the key.`,
       key.split(':', 1)[0],
     );

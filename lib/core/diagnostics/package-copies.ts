@@ -19,7 +19,7 @@ export function registerCopy(): void {
   copies.push(folder ?? 'one in a bundle');
   if (copies.length === 1) return;
   warn(
-    'COPIES',
+    'copies-loaded',
     `This process has loaded several copies of nestjs-locked: ${copies.join(' and ')}. This is unsafe, because a copy ` +
       'cannot see the leases of another one: its detached() does nothing, so the work joins the lock of its caller. ' +
       'Find the duplicate with `npm ls nestjs-locked` or `pnpm why nestjs-locked`. In a workspace, give all packages ' +

@@ -15,7 +15,7 @@ export function warnAboutReservedSuffix(key: string): void {
   const use = RESERVED_SUFFIXES.get(suffix);
   if (use === undefined) return;
   warnOnce(
-    'KEY',
+    'key-reserved-suffix',
     `The lock key ${quote(key)} ends with \`${suffix}\`, so it can collide with ${use}. Validate the value at the end of the key, or put fixed text after it.`,
     suffix,
   );

@@ -126,7 +126,7 @@ export class IncidentLog {
     Promise.resolve()
       .then(() => this.logger.warn(message))
       .catch((error: unknown) => {
-        warn('LOGGER', `The logger failed to write the following warning. ${describeError(error)}`, message);
+        warn('logger-failed', `The logger failed to write the following warning. ${describeError(error)}`, message);
       });
   }
 }

@@ -125,13 +125,13 @@ export class LeaderElection {
     if (failure) {
       const { error } = failure;
       warn(
-        'LEADER',
+        'leader-failed',
         `${subject} failed ${after}. ${consequence}`,
         String(error instanceof Error ? error.stack : error),
       );
     } else {
       const advice = 'To stay leader, the callback must keep running until `lease.signal` aborts.';
-      warn('LEADER', `${subject} returned ${after}. ${consequence} ${advice}`);
+      warn('leader-returned', `${subject} returned ${after}. ${consequence} ${advice}`);
     }
   }
 }

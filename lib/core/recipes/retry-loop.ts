@@ -61,7 +61,7 @@ export class RetryLoop {
     if (this.#hasWarned) return;
     this.#hasWarned = true;
     const subject = this.label === '' ? 'A leader election or scheduled job' : JSON.stringify(this.label);
-    warn('STORE', `${subject} cannot use its lock backend and will keep retrying. ${error.message}`);
+    warn('store-unavailable', `${subject} cannot use its lock backend and will keep retrying. ${error.message}`);
   }
 
   #isStopped(): boolean {

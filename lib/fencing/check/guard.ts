@@ -52,6 +52,7 @@ export async function guard(fence: Fence, execute: FenceExecutor, { tick, ...opt
   if (first && probed === 'postgres') isOutside = (await run(createPostgresProbe(statements.raise(first)))) === 0;
   if (isOutside) {
     warnAtCallSite(
+      'fencing-guard-outside-transaction',
       "guard() ran outside a transaction, so a stale lock holder can still write. Run `execute` on the transaction's client, not on the pool or the root client.",
     );
   }

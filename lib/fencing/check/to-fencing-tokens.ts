@@ -32,6 +32,7 @@ export function toSingleToken(fence: FencingToken): FencingToken {
   const tokens = toFencingTokens(fence) as [FencingToken, ...FencingToken[]];
   if (tokens.length > 1) {
     warnAtCallSite(
+      'fencing-ambiguous-token',
       "fencedUpdate() stores the token of one key, but the call holds several, so it may not be the token of the updated record. Pass currentLease(key) with the record's key, or use a fenced transaction.",
     );
   }

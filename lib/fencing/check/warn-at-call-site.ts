@@ -1,8 +1,9 @@
 import { CallSite } from '../../core/diagnostics/call-site.js';
 import { warnOnce } from '../../core/util/warn.js';
+import type { WarningId } from '../../core/util/warning-catalogue.js';
 
 /** Warns once for each call site in the application. */
-export function warnAtCallSite(problem: string, callSite = new CallSite()): void {
+export function warnAtCallSite(id: WarningId, problem: string, callSite = new CallSite()): void {
   const site = String(callSite);
-  warnOnce('FENCING', site === '' ? problem : `${problem} Called from ${site}.`);
+  warnOnce(id, site === '' ? problem : `${problem} Called from ${site}.`);
 }

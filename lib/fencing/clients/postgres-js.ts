@@ -20,7 +20,7 @@ export function warnAboutPostgresJs3(pool: object): void {
   if (!isPostgresJs3(pool) || warnedPools.has(pool)) return;
   warnedPools.add(pool);
   warn(
-    'SQL',
+    'sql-postgres-js-version',
     'Version 3 of the package `postgres` is unsafe for fenced transactions: after a server timeout, it sends the remaining ' +
       'queries outside the transaction. Upgrade it to version 4, or use `pg`.',
   );

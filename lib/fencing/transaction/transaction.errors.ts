@@ -52,5 +52,5 @@ export function createLateQueryError(): LockUsageError {
 }
 
 export function warnAfterCommit(error: unknown): void {
-  warn('SQL', 'The database client failed after a fenced transaction had committed.', String(error));
+  warn('sql-error-after-commit', 'The database client failed after a fenced transaction had committed.', String(error));
 }

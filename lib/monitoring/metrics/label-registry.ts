@@ -44,7 +44,7 @@ export class LabelRegistry {
     if (this.#hasWarned) return;
     this.#hasWarned = true;
     warn(
-      'METRICS',
+      'metrics-label-limit',
       `The lock metrics have reached their limit of ${String(this.maxLabels)} labels, so further labels are reported as "${OVERFLOW_LABEL}". Use a fixed text such as 'order:<id>' for the \`label\` option, or raise \`maxLabels\`.`,
     );
   }

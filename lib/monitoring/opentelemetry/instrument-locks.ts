@@ -60,7 +60,7 @@ export function instrument(
   if (options.metrics !== false) {
     const meter = meterProvider.getMeter(SCOPE);
     // Unlike a tracer, a meter does not start to work when the SDK starts later.
-    if (meter === createNoopMeter()) warn('METRICS', NO_METER_PROVIDER);
+    if (meter === createNoopMeter()) warn('metrics-no-provider', NO_METER_PROVIDER);
     parts.push(recordMetrics(lockers, meter, attributes, settings, declared));
   }
   if (options.spans !== false)

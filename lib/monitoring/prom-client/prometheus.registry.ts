@@ -18,7 +18,7 @@ export function warnIfSuccessorIsLoaded(): void {
   const files = Object.keys((createRequire(process.execPath) as NodeJS.Require | undefined)?.cache ?? {});
   if (!files.some((file) => file.includes(join('@prometheus-io', 'client')))) return;
   warn(
-    'METRICS',
+    'metrics-global-registry',
     'The lock metrics are in the global registry of prom-client, but this process also uses @prometheus-io/client. Set `registry` to the registry that your application serves.',
   );
 }

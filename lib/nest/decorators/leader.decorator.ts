@@ -96,7 +96,7 @@ function warnIfStarted(this: object, application: ModulesContainer): void {
   if (!startedApplications.has(application)) return;
   for (const { property } of getLeaderDefinitions(Object.getPrototypeOf(this))) {
     warnOnce(
-      'LEADER',
+      'leader-never-runs',
       `${formatMethodName(this, property)} is a @Leader, but will never run on an instance that was created after startup, such as in a lazily loaded module. Import the module at startup, or call LockService.lead().`,
     );
   }

@@ -169,8 +169,10 @@ function compileKeySource(
 }
 
 function compileTemplate(template: string, decorated: DecoratedMethod, name: string): CompiledKey {
-  const compiled = compileKey(template, decorated, (message) => warnOnce('KEY', message, `spelling in ${name}`));
-  for (const message of compiled.warnings) warn('KEY', message);
+  const compiled = compileKey(template, decorated, (message) =>
+    warnOnce('key-spelling', message, `spelling in ${name}`),
+  );
+  for (const { id, message } of compiled.warnings) warn(id, message);
   return compiled;
 }
 

@@ -1,4 +1,4 @@
-import { Injectable, Logger, type OnApplicationBootstrap, type OnModuleInit } from '@nestjs/common';
+import { Injectable, type OnApplicationBootstrap, type OnModuleInit } from '@nestjs/common';
 import { DiscoveryService, ModulesContainer } from '@nestjs/core';
 import { isRpcHandler } from '../metadata/handler.kind.js';
 import { getLockedMethods } from '../metadata/lock.metadata.js';
@@ -6,6 +6,7 @@ import { LOCKERS } from '../service/open-lockers.js';
 import { checkBullWorkers } from './bullmq-workers.js';
 import { discoverInstances } from './instances.js';
 import { warnAboutMissingInternal } from './missing-internal.js';
+import { logWarning } from '../service/log-warning.js';
 
 /**
  * Warns at startup about problems of the whole application. It must not depend on the options of LockModule, because
@@ -20,11 +21,12 @@ export class ApplicationCheck implements OnModuleInit, OnApplicationBootstrap {
 
   onModuleInit(): void {
     if (hasRequestScopedLockers(this.discovery)) {
-      new Logger('nestjs-locked').warn(
+      logWarning(
         'LockModule is request-scoped, because forRootAsync() depends on a request-scoped provider. Each request can ' +
           'open connections that are never closed, and locks are not released at shutdown. With memory(), this is ' +
           'unsafe: each request has its own locks. Inject only singletons into forRootAsync(), and put a value of ' +
           'the request, such as a tenant, in the key.',
+        'module-request-scoped',
       );
     }
     if ([...this.modules.values()].some(({ distance }) => typeof distance !== 'number')) {

@@ -23,6 +23,7 @@ export function checkBullWorkers(discovery: DiscoveryService): void {
     warnAboutMissingInternal(
       'WorkerHost.worker',
       'BullMQ workers keep taking jobs during a shutdown, and those jobs can lose their locks. Close the workers in `beforeApplicationShutdown()`.',
+      { unsafe: true },
     );
   }
   if (hosts.flatMap(getWorkers).some((worker) => typeof worker.whenCurrentJobsFinished !== 'function')) {

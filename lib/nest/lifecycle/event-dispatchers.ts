@@ -22,12 +22,12 @@ export function separateEventHandlers(discovery: DiscoveryService): void {
       intercept(instance, 'emit', callSeparately);
       // All methods that add a listener call `_on`.
       if (typeof Reflect.get(instance, '_on') === 'function') intercept(instance, '_on', addListener);
-      else warnAboutMissingInternal('EventEmitter2._on', HANDLERS_JOIN_LEASE);
+      else warnAboutMissingInternal('EventEmitter2._on', HANDLERS_JOIN_LEASE, { unsafe: true });
     } else if (isCqrsEventBus(instance) && isSingleton) {
       // Its subject feeds all event handlers and sagas.
       const subject = Object(Reflect.get(instance, 'subject$')) as object;
       if (typeof Reflect.get(subject, 'next') === 'function') intercept(subject, 'next', callSeparately);
-      else warnAboutMissingInternal('EventBus.subject$', HANDLERS_JOIN_LEASE);
+      else warnAboutMissingInternal('EventBus.subject$', HANDLERS_JOIN_LEASE, { unsafe: true });
     }
   }
 }

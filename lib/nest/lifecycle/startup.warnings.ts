@@ -1,9 +1,9 @@
-import { Logger } from '@nestjs/common';
 import type { Locker } from '../../core/locker.js';
 import type { LockedMember } from '../metadata/lock.metadata.js';
 import { withDecoratorContext } from '../decorators/option-errors.js';
 import { describeReplacement } from '../service/lock.service.js';
 import { getShortestInterval } from '../schedule/method.schedule.js';
+import { logWarning } from '../service/log-warning.js';
 
 /**
  * The largest safe ratio of `minHold` to the schedule's interval. It is below 1 because timers fire slightly early or
@@ -41,16 +41,17 @@ export class StartupWarnings {
   }
 
   log(): void {
-    logWarning(
+    logMethods(
       this.#withReplacedService,
       `LockService was replaced by ${this.#replacement} These methods will throw an error when they are called:`,
     );
-    logWarning(
+    logMethods(
       this.#unlockedOverrides,
       'These methods override a @Locked method of a base class and run without a lock:',
       'Add @Locked to the overrides too.',
+      'module-unlocked-override',
     );
-    logWarning(
+    logMethods(
       this.#withLongMinHold,
       'These scheduled methods will skip runs, because `minHold` still holds the lock when the next run starts:',
       'Set `minHold` to about half of the interval between runs.',
@@ -58,6 +59,6 @@ export class StartupWarnings {
   }
 }
 
-function logWarning(names: ReadonlySet<string>, problem: string, fix = ''): void {
-  if (names.size > 0) new Logger('nestjs-locked').warn(`${problem} ${[...names].join(', ')}. ${fix}`.trimEnd());
+function logMethods(names: ReadonlySet<string>, problem: string, fix = '', id?: 'module-unlocked-override'): void {
+  if (names.size > 0) logWarning(`${problem} ${[...names].join(', ')}. ${fix}`.trimEnd(), id);
 }

@@ -1,4 +1,4 @@
-import { Logger, type OnApplicationBootstrap } from '@nestjs/common';
+import { type OnApplicationBootstrap } from '@nestjs/common';
 import type { ModuleRef } from '@nestjs/core';
 import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
@@ -26,6 +26,7 @@ import type { LeaseOrSet } from '../metadata/lock.rule.js';
 import type { LockModuleOptions } from './lock.options.js';
 import { OpenTransactionDetector } from './open-transaction.detector.js';
 import { ScopedProviders } from './scoped-providers.js';
+import { logWarning } from './log-warning.js';
 
 /** Provides the transactions for `@Locked` methods that use the `transaction` option. */
 export interface TransactionRunner {
@@ -139,13 +140,13 @@ export class ApplicationTransactionRunner implements TransactionRunner, OnApplic
     if (usedBy === '' || isRegistered) return;
     const isJoined = (client: unknown): boolean => [...this.#sources.values()].some((source) => source.joins?.(client));
     const problem = findHostProblem(this.detector.transactionHosts, isJoined);
-    if (problem) new Logger('nestjs-locked').warn(`In ${usedBy}, ${problem}`);
+    if (problem) logWarning(`In ${usedBy}, ${problem}`, 'module-unfenced-host');
   }
 
   async #checkFenceTable(dataSource: string, usedBy: string): Promise<void> {
     const problem = await this.#sources.get(dataSource)?.findProblem();
     if (problem === undefined) return;
-    new Logger('nestjs-locked').warn(`Calls of ${usedBy} will fail on the data source '${dataSource}'. ${problem}`);
+    logWarning(`Calls of ${usedBy} will fail on the data source '${dataSource}'. ${problem}`);
   }
 
   async #getSource(name: string, usedBy: string): Promise<TransactionSource> {

@@ -4,6 +4,7 @@ import type { LockBackend } from '../../core/contract/backend.js';
 import { Locker } from '../../core/locker.js';
 import type { LockerOptions } from '../../core/locker-options.js';
 import type { BackendSource } from './lock.options.js';
+import { logWarning } from './log-warning.js';
 
 /** One backend as configured in a LockModule. */
 interface BackendConfig {
@@ -77,7 +78,8 @@ export class LockerRegistry {
 }
 
 function warnDuplicateImport(problem: string): void {
-  new Logger('nestjs-locked').warn(
+  logWarning(
     `LockModule is imported more than once, ${problem} Import it once, in the root module.`,
+    problem === SEPARATE_MEMORY ? 'module-separate-memory' : undefined,
   );
 }

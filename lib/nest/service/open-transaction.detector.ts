@@ -1,7 +1,7 @@
-import { Logger } from '@nestjs/common';
 import { ignoreErrors } from '../../core/util/ignore-errors.js';
 import { isTransactionHost } from '../../fencing/clients/nestjs-cls/cls.host.js';
 import { findTransactionProbe, type TransactionProbe } from '../../fencing/clients/providers.js';
+import { logWarning } from './log-warning.js';
 
 /**
  * Detects locks that are acquired inside a transaction. Such a lock is released before the transaction commits, so the
@@ -38,9 +38,10 @@ export class OpenTransactionDetector {
     if (this.#probes.length === 0 || this.#warnedMethods.has(method)) return;
     if (!this.#probes.some((isOpen) => ignoreErrors(isOpen)) || isReentrant()) return;
     this.#warnedMethods.add(method);
-    new Logger('nestjs-locked').warn(
+    logWarning(
       `${method} acquires its lock inside a transaction. The lock is released before the transaction commits, so the next holder ` +
         'will not see the writes. Put @Locked above @Transactional, or start the transaction inside the locked method.',
+      'module-lock-in-transaction',
     );
   }
 }

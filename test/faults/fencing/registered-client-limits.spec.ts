@@ -80,7 +80,7 @@ describe.each(ENGINES)('a registered client on %s', (engine) => {
         await fencedTransaction({ ...client.transactions, query }, lease, () => client.write(1, 0).then(() => 'done')),
       ).toBe('done');
       expect(await bank.balances()).toEqual([0, 100, 100]);
-      expect(warn).toHaveBeenCalledWith(expect.stringContaining('had committed'), expect.anything());
+      expect(warn).toHaveBeenCalledWith(expect.objectContaining({ id: 'sql-error-after-commit' }));
     });
   }
 

@@ -28,7 +28,9 @@ export class CachesFixture {
       this.warnings = [];
       this.backgroundErrors = [];
       this.elapsedMs = 0;
-      jest.spyOn(process, 'emitWarning').mockImplementation((message) => void this.warnings.push(String(message)));
+      jest
+        .spyOn(process, 'emitWarning')
+        .mockImplementation((warning) => void this.warnings.push((warning as Error).message));
       unsubscribe = subscribeTo(lockChannels.trouble, ({ error }) => this.backgroundErrors.push(error));
     });
     afterEach(async () => {

@@ -1,21 +1,30 @@
-import { readFile } from 'node:fs/promises';
+import { spawnSync } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
+import { WARNINGS } from '../../../lib/core/util/warning-catalogue.js';
 
-const source = await readFile('lib/core/util/warn.ts', 'utf8');
-const page = await readFile('docs/reference/warnings.md', 'utf8');
+const page = readFileSync('docs/reference/warnings.md', 'utf8');
+const capture = (pattern: RegExp): string[] => [...page.matchAll(pattern)].map(([, name = '']) => name);
 
-const capture = (text: string, pattern: RegExp): string[] => [...text.matchAll(pattern)].map(([, name = '']) => name);
-
-// The compiler ensures that `warn()` is only called with a member of the type `Topic`.
-const topics = capture(/type Topic =[^;]+;/.exec(source)?.[0] ?? '', /'(\w+)'/g);
-const codes = topics.map((topic) => `NESTJS_LOCKED_${topic}`).sort();
+// The compiler ensures that `warn()` is only called with one of these.
+const ids = Object.keys(WARNINGS);
+const codes = [...new Set(ids.map((id) => `NESTJS_LOCKED_${id.replace(/-.*/, '').toUpperCase()}`))].sort();
 
 describe('docs/reference/warnings.md', () => {
-  it('has one section for each warning code of the library, and for no other code', () => {
-    expect(codes).toContain('NESTJS_LOCKED_REDIS');
-    expect(capture(page, /^### (.+)$/gm).sort()).toEqual(codes);
+  it('has the tables that the catalogue generates', () => {
+    const result = spawnSync(process.execPath, ['scripts/warnings.mjs', '--check'], { encoding: 'utf8' });
+    expect(result).toMatchObject({ status: 0, stderr: '' });
+    expect(capture(/^\| `([a-z-]+)`/gm)).toEqual(ids);
   });
 
-  it('mentions no code that the library does not have', () => {
-    expect([...new Set(capture(page, /(NESTJS_LOCKED_\w+)/g))].sort()).toEqual(codes);
+  it('has one section for each warning code of the library, and mentions no other code', () => {
+    expect(capture(/^### (.+)$/gm).sort()).toEqual(codes);
+    expect([...new Set(capture(/(NESTJS_LOCKED_\w+)/g))].sort()).toEqual(codes);
+  });
+
+  it('lists no warning that the library never emits', () => {
+    const sources = readdirSync('lib', { recursive: true, encoding: 'utf8' })
+      .filter((file) => file.endsWith('.ts') && !file.endsWith('warning-catalogue.ts'))
+      .map((file) => readFileSync(`lib/${file}`, 'utf8'));
+    expect(ids.filter((id) => !sources.some((source) => source.includes(`'${id}'`)))).toEqual([]);
   });
 });

@@ -79,7 +79,7 @@ describe('a password that would be read as a host or a path', () => {
 
   beforeEach(() => {
     warnings = [];
-    jest.spyOn(process, 'emitWarning').mockImplementation((message) => void warnings.push(String(message)));
+    jest.spyOn(process, 'emitWarning').mockImplementation((warning) => void warnings.push((warning as Error).message));
   });
   afterEach(() => jest.restoreAllMocks());
 

@@ -272,7 +272,7 @@ describe('a claim and a lease', () => {
 
   beforeEach(() => {
     warnings = [];
-    jest.spyOn(process, 'emitWarning').mockImplementation((message) => void warnings.push(message));
+    jest.spyOn(process, 'emitWarning').mockImplementation((warning) => void warnings.push((warning as Error).message));
   });
 
   it.each([

@@ -33,7 +33,7 @@ describe('scheduled jobs', () => {
     unsubscribe = subscribeTo<TickEvent>(lockChannels.tick, ({ what, tick, count }) => {
       tickEvents.push([what, (Number(tick) - start) / MINUTE, count]);
     });
-    jest.spyOn(process, 'emitWarning').mockImplementation((message) => void warnings.push(String(message)));
+    jest.spyOn(process, 'emitWarning').mockImplementation((warning) => void warnings.push((warning as Error).message));
   });
   afterEach(() => {
     unsubscribe();

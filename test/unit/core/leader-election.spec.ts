@@ -18,7 +18,7 @@ describe('leader election', () => {
   beforeEach(() => {
     fixture = new Fixture();
     warnings = [];
-    jest.spyOn(process, 'emitWarning').mockImplementation((message) => void warnings.push(String(message)));
+    jest.spyOn(process, 'emitWarning').mockImplementation((warning) => void warnings.push((warning as Error).message));
   });
   afterEach(() => jest.restoreAllMocks());
 

@@ -58,7 +58,12 @@ describe('a parameter that a bundler has renamed', () => {
     const compiled = compile('pair:<id2>', 'id2, id22');
     expect(compiled.resolve(['a', 'b'])).toBe('pair:a');
     expect(compiled.warnings).toEqual([
-      expect.stringMatching(/of Bank\.pay has <id2>, which may lock the wrong argument.* `id22`.* <0> or <1>/),
+      {
+        id: 'key-renamed-parameter',
+        message: expect.stringMatching(
+          /of Bank\.pay has <id2>, which may lock the wrong argument.* `id22`.* <0> or <1>/,
+        ),
+      },
     ]);
   });
 

@@ -6,7 +6,7 @@ import { bindLocks, provideFakeLocks } from '../../../lib/testing/index.js';
 let warnings: unknown[];
 beforeEach(() => {
   warnings = [];
-  jest.spyOn(process, 'emitWarning').mockImplementation((message) => void warnings.push(message));
+  jest.spyOn(process, 'emitWarning').mockImplementation((warning) => void warnings.push((warning as Error).message));
 });
 afterEach(() => jest.restoreAllMocks());
 

@@ -1,5 +1,6 @@
 import { reconnectDelayMs } from './connection.settings.js';
 import type { RedisClient } from './redis.client.js';
+import type { OnWarning } from '../../../core/backend/backend-warnings.js';
 
 type Listener = Parameters<RedisClient['on']>[1];
 
@@ -44,12 +45,13 @@ export function isNodeRedis(client: object): client is NodeRedis {
  * node-redis 6 does not apply its `keyPrefix` to the raw commands that the backend sends. Applying it here would rename
  * the keys, so that old and new processes would not exclude each other during a rolling deployment.
  */
-export function warnAboutKeyPrefix(target: object, onWarning: (message: string) => void): void {
+export function warnAboutKeyPrefix(target: object, onWarning: OnWarning): void {
   const { client } = target as { readonly client?: object };
   if (client === undefined || !isNodeRedis(client)) return;
   const { keyPrefix } = (client.options ?? {}) as { readonly keyPrefix?: string | Buffer | null };
   if (!keyPrefix?.length) return;
   onWarning(
+    'redis-key-prefix',
     `Locks ignore the keyPrefix ${JSON.stringify(keyPrefix.toString())} of the node-redis client, but not that of an ` +
       'ioredis client, so processes with different clients can hold the same lock at the same time. To keep the ' +
       'current Redis keys, pass a client without keyPrefix in all processes. To use the prefix, replace `client` ' +

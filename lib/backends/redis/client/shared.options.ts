@@ -1,6 +1,6 @@
 import { LockOptionsError } from '../../../core/contract/errors.js';
 import { parseString } from '../../../core/contract/option-checks.js';
-import { warn } from '../../../core/util/warn.js';
+import { type OnWarning, parseOnWarning } from '../../../core/backend/backend-warnings.js';
 
 /** The options that `redis()` and `redisQuorum()` have in common. */
 export interface SharedOptions {
@@ -20,12 +20,12 @@ export const SHARED_OPTIONS = ['prefix', 'keyOf', 'onWarning'];
 /** @throws LockOptionsError if an option is invalid */
 export function parseSharedOptions(options: SharedOptions): {
   toLockName: (key: string) => string;
-  onWarning: (message: string) => void;
+  onWarning: OnWarning;
 } {
-  const { prefix = 'lock:', keyOf, onWarning = (message) => warn('REDIS', message) } = options;
+  const { prefix = 'lock:', keyOf } = options;
   parseString('prefix', prefix);
   if (keyOf !== undefined && typeof keyOf !== 'function')
     throw new LockOptionsError('keyOf', 'must be a function that maps a lock key to its Redis key.');
-  if (typeof onWarning !== 'function') throw new LockOptionsError('onWarning', 'must be a function.');
+  const onWarning = parseOnWarning(options.onWarning);
   return { toLockName: keyOf ?? ((key) => prefix + key), onWarning };
 }

@@ -4,6 +4,7 @@ import { toStoreKey } from '../../../core/contract/key.js';
 import type { KeyNames } from './key-names.js';
 import type { LockOperations } from './lock.operations.js';
 import type { RedisClient } from '../client/redis.client.js';
+import type { OnWarning } from '../../../core/backend/backend-warnings.js';
 
 const MIN_VERSION: readonly [number, number] = [6, 2];
 const CLUSTER_SLOTS = 16_384;
@@ -28,7 +29,7 @@ export interface StartupCheckOptions {
   readonly namespace: string;
   /** Whether a server that may evict locks causes an error instead of a warning. */
   readonly strict: boolean;
-  readonly onWarning: (message: string) => void;
+  readonly onWarning: OnWarning;
 }
 
 /**
@@ -60,7 +61,7 @@ export async function runStartupChecks(options: StartupCheckOptions): Promise<vo
         `Redis may evict locks, because its maxmemory-policy is ${policy}. ` +
         'Set the policy to noeviction, or use another server for locks.';
       if (strict) throw createStartupError(warning);
-      onWarning(warning);
+      onWarning('redis-eviction', warning);
     }
     const serverMicros = getInfoField(info, 'server_time_usec');
     const serverMs = Number(serverMicros) / 1000;
@@ -70,6 +71,7 @@ export async function runStartupChecks(options: StartupCheckOptions): Promise<vo
     if (serverMicros !== '' && Math.abs(skewMs) > MAX_CLOCK_SKEW_MS) {
       const seconds = String(Math.round(skewMs / 1000));
       onWarning(
+        'redis-clock',
         `The Redis clock differs from this host's clock by ${seconds} s. ` +
           'Fencing tokens and leases follow the Redis clock. Check the time on both hosts.',
       );
@@ -87,13 +89,14 @@ async function checkRestrictedUser(options: StartupCheckOptions): Promise<void> 
     if (namespace !== '' && (await checkPrivileges(client, operations, probe))) return;
   } catch (error) {
     if (!(error instanceof LockBackendError) || error.transient) throw error;
-    onWarning(error.message);
+    onWarning('redis-commands-denied', error.message);
     return;
   }
   const { keyPrefix = '' } = client.options;
   const locks = `${probe.lock.slice(0, Math.max(0, probe.lock.indexOf(PROBE_KEY)))}*`;
   const patterns = `~${keyPrefix}${locks} ~${keyPrefix}nestjs-locked:*${namespace === '' ? '' : locks}`;
   onWarning(
+    'redis-keys-denied',
     `The Redis user is not allowed to access the keys of a test lock, so your locks will probably fail. Add the patterns \`${patterns}\` to its ACL.`,
   );
 }
@@ -109,10 +112,11 @@ async function assertSingleMaster(client: RedisClient): Promise<void> {
   );
 }
 
-async function checkSlots(client: RedisClient, onWarning: (message: string) => void): Promise<void> {
+async function checkSlots(client: RedisClient, onWarning: OnWarning): Promise<void> {
   const served = Number(getInfoField(String(await client.call('cluster', 'info')), 'cluster_slots_ok'));
   if (served === CLUSTER_SLOTS) return;
   onWarning(
+    'redis-missing-slots',
     `The Redis cluster serves only ${String(served)} of ${String(CLUSTER_SLOTS)} slots. ` +
       "Keys in the other slots cannot be locked. Check the cluster's nodes.",
   );

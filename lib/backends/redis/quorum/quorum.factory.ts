@@ -9,6 +9,7 @@ import { parseSharedOptions, SHARED_OPTIONS, type SharedOptions } from '../clien
 import { getTargetAddress } from '../client/target.address.js';
 import { QuorumBackend } from './quorum.backend.js';
 import { QuorumNode } from './quorum.node.js';
+import type { OnWarning } from '../../../core/backend/backend-warnings.js';
 
 /** Options of {@link redisQuorum}. */
 export type RedisQuorumOptions = SharedOptions;
@@ -44,6 +45,7 @@ export function redisQuorum(targets: readonly RedisTarget[], options: RedisQuoru
   if (targets.length % 2 === 0) {
     const oddCount = String(targets.length - 1);
     settings.onWarning(
+      'redis-even-quorum',
       `A quorum of ${String(targets.length)} Redis servers tolerates no more failures than a quorum of ${oddCount}. ` +
         'Use an odd number of servers.',
     );
@@ -55,15 +57,13 @@ export function redisQuorum(targets: readonly RedisTarget[], options: RedisQuoru
 }
 
 /** Reports different targets that have the same address. Earlier releases accept them, so this is only a warning. */
-function warnAboutDuplicates(
-  addresses: readonly (RedisAddress | undefined)[],
-  onWarning: (message: string) => void,
-): void {
+function warnAboutDuplicates(addresses: readonly (RedisAddress | undefined)[], onWarning: OnWarning): void {
   const servers = addresses.map((address) => address?.server);
   for (const [index, server] of servers.entries()) {
     const first = servers.indexOf(server);
     if (server === undefined || first === index) continue;
     onWarning(
+      'redis-duplicate-nodes',
       `Nodes ${String(first + 1)} and ${String(index + 1)} of the Redis quorum are the same server (${server}). ` +
         'That server gets two votes, so the quorum tolerates fewer failures. List each server only once.',
     );

@@ -8,10 +8,11 @@ import type { RedisClient } from '../client/redis.client.js';
 import { type ClientSource, RedisConnections } from '../client/redis.connections.js';
 import { toBackendError } from '../client/redis.errors.js';
 import { NodeFailure } from './quorum.errors.js';
+import type { OnWarning } from '../../../core/backend/backend-warnings.js';
 
 export interface NodeSettings {
   readonly toLockName: (key: string) => string;
-  readonly onWarning: (message: string) => void;
+  readonly onWarning: OnWarning;
 }
 
 /**
@@ -114,9 +115,7 @@ export class QuorumNode {
   }
 
   async #runStartupChecks(namespace: string): Promise<void> {
-    const onWarning = (message: string): void => {
-      this.settings.onWarning(`${this.#name}: ${message}`);
-    };
+    const onWarning: OnWarning = (id, message) => this.settings.onWarning(id, `${this.#name}: ${message}`);
     const [client, operations] = [this.#client, this.#operations];
     const getKeyNames = (key: string): KeyNames => this.#getKeyNames(key);
     await runStartupChecks({ client, operations, getKeyNames, namespace, strict: false, onWarning });

@@ -1,7 +1,7 @@
 import { warnIfCredentialsAreAmbiguous } from '../../../core/backend/url-parts.js';
 import { LockOptionsError } from '../../../core/contract/errors.js';
 import { parseBoolean, parseInteger } from '../../../core/contract/option-checks.js';
-import { warn } from '../../../core/util/warn.js';
+import { parseOnWarning } from '../../../core/backend/backend-warnings.js';
 import { validateTableName } from '../../../sql-common/table-name.js';
 import type { Dialect } from '../table/lock-table.js';
 import { MysqlDialect } from '../mysql/mysql.dialect.js';
@@ -58,10 +58,9 @@ const DEFAULT_POOL_SIZE = 5;
 /** @throws LockOptionsError if an option is invalid */
 export function createServerDialect(server: Server, options: ServerOwnOptions): Dialect {
   const { table, schema, createTable = false, poolSize = DEFAULT_POOL_SIZE, listen = true } = options;
-  const { onWarning = warn.bind(undefined, 'SQL') } = options;
   parseBoolean('createTable', createTable);
   parseInteger('poolSize', poolSize, 2, 100);
-  if (typeof onWarning !== 'function') throw new LockOptionsError('onWarning', 'must be a function.');
+  const onWarning = parseOnWarning(options.onWarning);
   const settings = { table: validateTableName(table), createTable, poolSize, onWarning };
   if (server.engine !== 'postgres') {
     if (schema !== undefined)

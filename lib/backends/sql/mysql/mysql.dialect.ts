@@ -143,6 +143,7 @@ export class MysqlDialect implements Dialect {
     }
     if (Number(flush) !== 1) {
       this.settings.onWarning(
+        'sql-flush-log',
         'innodb_flush_log_at_trx_commit is not 1. After a server crash, the latest grants can be lost, and a lock that is still held can be granted again. Set it to 1.',
       );
     }

@@ -2,6 +2,7 @@ import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { LockBackendError } from '../../../core/contract/errors.js';
 import { TIMEOUT_SHARES } from '../../../core/contract/timeout-shares.js';
 import { unwrapDriverError } from '../../../sql-common/diagnosis.js';
+import type { OnWarning } from '../../../core/backend/backend-warnings.js';
 
 /** Options under the driver's own names. */
 export type DriverOptions = Readonly<Record<string, unknown>>;
@@ -22,7 +23,7 @@ export interface ServerSettings<P> {
   /** The size of the backend's own pool, at least 2. */
   readonly poolSize: number;
   /** Receives warnings about the server's configuration. */
-  readonly onWarning: (message: string) => void;
+  readonly onWarning: OnWarning;
 }
 
 /** The driver's timeout for a statement or a connection attempt, after which it drops the connection. */

@@ -68,7 +68,7 @@ export class PostgresDialect implements Dialect {
       ownChannel,
       createClient: listen === false || !canNotify ? undefined : () => this.#createListenClient(pool),
       onConnectError: this.#createListenErrorHandler(),
-      onGiveUp: () => this.settings.onWarning(NO_NOTIFICATIONS_WARNING),
+      onGiveUp: () => this.settings.onWarning('sql-no-notifications', NO_NOTIFICATIONS_WARNING),
       notify: (payload) => scheduler.run('acquirer', () => prepared.run(sql.notify, { channel: ownChannel, payload })),
     });
     const marks = this.#createMarkTable(pool, scheduler);
@@ -112,7 +112,10 @@ export class PostgresDialect implements Dialect {
       const { kind, message } = diagnosePostgres(error);
       if (isSilenced || kind !== 'permanent') return;
       isSilenced = true;
-      onWarning(`Cannot listen for notifications at the \`listen\` URL, so waiters poll instead. ${message}`);
+      onWarning(
+        'sql-listen-failed',
+        `Cannot listen for notifications at the \`listen\` URL, so waiters poll instead. ${message}`,
+      );
     };
   }
 
@@ -129,6 +132,7 @@ export class PostgresDialect implements Dialect {
       if (diagnosePostgres(error).kind !== 'permanent') throw error;
       if (listen !== false) {
         onWarning(
+          'sql-notify-denied',
           'The database role cannot call pg_notify, so waiters poll instead of being notified of a release. Grant EXECUTE on pg_notify if the server has it, or set `listen: false` to silence this warning.',
         );
       }
@@ -146,6 +150,7 @@ export class PostgresDialect implements Dialect {
     });
     if (!hidden?.rows.length) return;
     this.settings.onWarning(
+      'sql-row-level-security',
       `Row-level security is enabled on ${table}, and hides its rows. This is unsafe: writes fail, and reads such as getClaim() find nothing. ${ROW_SECURITY_ADVICE}`,
     );
   }
@@ -173,6 +178,7 @@ export class PostgresDialect implements Dialect {
     }
     if (synchronousCommit === 'off') {
       this.settings.onWarning(
+        'sql-synchronous-commit',
         'synchronous_commit is off. After a PostgreSQL crash, the latest grants can be lost, and a lock that is still held can be granted again. Turn it on for the role that the locks use.',
       );
     }

@@ -11,12 +11,13 @@ import { TIMEOUT_SHARES } from '../../../core/contract/timeout-shares.js';
 import { ServerRotation } from './server-rotation.js';
 import { ConnectionWaiters } from './connection-waiters.js';
 import { sessionClosedError, sessionExpiredError, unreachableError, toLockError } from '../client/zookeeper.errors.js';
+import type { OnWarning } from '../../../core/backend/backend-warnings.js';
 
 export interface SessionSettings extends Omit<ConnectionSettings, 'server' | 'onWriteConfirmed' | 'onEnded'> {
   readonly servers: readonly Server[];
   /** The absolute path of the lock root, including the chroot. */
   readonly root: string;
-  readonly onWarning: (message: string) => void;
+  readonly onWarning: OnWarning;
 }
 
 /** Receives the events of a session. Implemented by holds, which last as long as their session. */
@@ -247,6 +248,7 @@ export class Session {
     if (this.sessionMs === previousMs) return;
     const change = `${String(this.sessionMs)} ms instead of ${String(previousMs)} ms`;
     this.#settings.onWarning(
+      'zookeeper-session-timeout',
       `ZooKeeper negotiated a session timeout of ${change}. Set \`session\` to a value between ` +
         "the server's minSessionTimeout and maxSessionTimeout, or change those limits.",
     );

@@ -37,7 +37,7 @@ export class KeyOverlapCheck {
     if (this.#hasWarned) return;
     this.#hasWarned = true;
     warn(
-      'KEY',
+      'key-claim-and-lock',
       `The key ${quote(fullKey)} is used for both a claim and a lock, but they do not exclude each other. ` +
         'Use claims in all code that must be excluded, or give the lock a different key.',
     );

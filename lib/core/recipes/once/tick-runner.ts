@@ -81,6 +81,7 @@ export class TickRunner {
     } else if (aheadMs > MAX_CLOCK_AHEAD_MS) {
       this.#publishTick('early', tick);
       this.#warn(
+        'job-early',
         `was triggered ${String(Math.round(aheadMs / 1_000))} s early according to the backend's clock, so this process did not run it. Check this machine's clock.`,
       );
       this.#pendingTicks.settle(tick);
@@ -150,7 +151,7 @@ export class TickRunner {
     if ((await this.job.retryLoop.retry(() => this.job.records.replace(text, givenUpRecord))) === undefined) return;
     const what = `was given up for this tick: in ${String(MAX_ATTEMPTS)} attempts, its process died or lost the lock. Check whether the job crashes the process, or blocks the event loop for longer than its \`lease\`.`;
     this.#publishTick('failed', tick, 1, new Error(`The job ${what}`));
-    this.#warn(what);
+    this.#warn('job-given-up', what);
     this.#pendingTicks.settle(tick);
   }
 
@@ -158,7 +159,7 @@ export class TickRunner {
     this.job.context.telemetry.tick(this.job.label, what, tick, count, error);
   }
 
-  #warn(what: string): void {
-    warn('JOB', `The job ${JSON.stringify(this.job.key)} ${what}`);
+  #warn(id: 'job-early' | 'job-given-up', what: string): void {
+    warn(id, `The job ${JSON.stringify(this.job.key)} ${what}`);
   }
 }

@@ -25,7 +25,7 @@ export function warnIfClearDeletesLocks(cache: unknown, backend: object): void {
     if (!usesRedisDatabase(backend, address)) continue;
     reportedAdapters.add(adapter);
     warn(
-      'CACHE',
+      'cache-clear-deletes-locks',
       'Calling clear() on the cache would delete held locks and job records, because the cache has no namespace and ' +
         `shares the Redis database ${address.server}/${String(address.database)} with the locks. Give the cache a ` +
         "`namespace`, as in createKeyv(url, { namespace: 'cache' }) from @keyv/redis, or use another database.",

@@ -137,7 +137,7 @@ export class Refresher {
   /** For a key that would read or overwrite the metadata of another value. */
   async #loadWithoutCache(key: string, work: () => unknown): Promise<unknown> {
     warnOnce(
-      'CACHE',
+      'cache-reserved-suffix',
       `The cache key ${quote(key)} ends with \`${METADATA_SUFFIX}\`, which refresh() reserves for timestamps, so every call loads its value without the cache. Validate the value at the end of the key, or put fixed text after it.`,
       METADATA_SUFFIX,
     );

@@ -29,6 +29,6 @@ export class UnsharedKeys {
     const fix =
       'Pass refresh() a cache that all processes share. The default NestJS cache is in memory and is not shared. ' +
       'If two different caches use the same keys, set a different `namespace` for each.';
-    warn('CACHE', `${problem} ${fix}`);
+    warn('cache-not-shared', `${problem} ${fix}`);
   }
 }

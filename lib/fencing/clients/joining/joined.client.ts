@@ -34,7 +34,7 @@ export function getAccess(sql: string): Access {
 }
 
 export function checkOutside(unit: UnitOfWork, access: Access): void {
-  if (access !== 'none') checkQueryOutside(unit, access === 'write', BYPASS);
+  if (access !== 'none') checkQueryOutside(unit, access === 'write', BYPASS, 'fencing-caller-transaction');
 }
 
 /** Fails the call, even if the method catches the error. */

@@ -79,7 +79,8 @@ function joinClient(client: object, family: Family, accessors: PropertyDescripto
     if (scope?.unit.acceptsQueries()) return scope.client === view ? scope : refuse(scope.unit, OTHER_VARIANT);
     if (scope) checkOutside(scope.unit, readAccess());
     const other = scope || registeredClients.has(view) ? undefined : findScope(isSameService)?.unit;
-    if (other?.acceptsQueries() && readAccess() === 'write') reportMistake(other, OTHER_INSTANCE);
+    if (other?.acceptsQueries() && readAccess() === 'write')
+      reportMistake(other, 'fencing-second-instance', OTHER_INSTANCE);
     return undefined;
   };
   const route: Route = (build, readAccess) => {

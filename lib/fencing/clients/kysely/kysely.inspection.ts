@@ -14,7 +14,7 @@ export async function inspectKysely(tx: object): Promise<void> {
   ]);
   if (probe.status === 'fulfilled' && probe.value) return;
   warnOnce(
-    'SQL',
+    'sql-kysely-version',
     'This version of Kysely is unsafe for transactions: it can send queued queries after its ROLLBACK, where they commit ' +
       'unfenced. Use Kysely 0.28.21, or 0.29.10 or a later stable version.',
   );

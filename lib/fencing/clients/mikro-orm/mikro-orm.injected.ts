@@ -23,7 +23,7 @@ export function findInjectedManager(
   }
   if (em.getContext(false).global === true) {
     warnOnce(
-      'FENCING',
+      'fencing-request-manager-missing',
       `${instance.constructor.name} has no property with the request's EntityManager. This is unsafe if that manager has ` +
         'filters, because the fenced transaction does not apply them. Inject it into a property that is not a #private field.',
     );

@@ -14,7 +14,7 @@ export function inspectMikroOrm(client: object): void {
   warnAboutQueryTimeout('MikroORM', options['connection'] ?? options);
   if (!isMikroOrmWithoutListener(client)) return;
   warn(
-    'SQL',
+    'sql-mikro-orm-version',
     'This version of MikroORM ends the process when the server closes a connection, for example after an idle timeout. ' +
       'Upgrade to MikroORM 7.2.5 or newer.',
   );

@@ -90,7 +90,7 @@ function warnOnUse(injected: RequestManager, tx: object): () => void {
   return intercept(injected, 'getContext', (args, getContext) => {
     if (clientScopes.findOpen((scope) => scope.tx === tx && !isInherited(scope))) {
       warnOnce(
-        'FENCING',
+        'fencing-manager-without-context',
         'An EntityManager with `useContext: false` was used in a fenced transaction. This is unsafe: its writes are neither ' +
           'fenced nor rolled back. Run the queries on currentTransaction(em), or set `useContext: true`.',
       );

@@ -92,6 +92,7 @@ function refuseLateUse(session: ClientSession): void {
 async function commit(session: ClientSession, send: () => unknown): Promise<unknown> {
   if (findRun(session)) {
     warnAtCallSite(
+      'fencing-early-commit',
       'commitTransaction() has committed a fenced transaction early, so its writes are neither atomic nor fenced. Remove the call.',
     );
   }

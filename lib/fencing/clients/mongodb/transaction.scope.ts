@@ -25,6 +25,7 @@ export function createTransactionScope({ client }: Db, namespace: string, fences
   }
   if (enclosing.length > 0) {
     warnAtCallSite(
+      'fencing-nested-mongodb-transaction',
       'A MongoDB fenced transaction was started inside another one. It commits on its own, even if the outer one rolls back or is retried. Lock all keys in one call, and use one transaction.',
     );
   }

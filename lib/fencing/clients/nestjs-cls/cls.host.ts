@@ -135,6 +135,7 @@ function warnIfRolledBack(): void {
   failed?.unit?.assertInTime();
   if (!failed || failed.leases !== getLeaseScope() || failed.caller !== getCaller()) return;
   warnAtCallSite(
+    'fencing-host-after-rollback',
     "txHost.tx was used after its fenced transaction had rolled back. It is now the application's client, so a write commits, " +
       'unfenced. Await every query, use Promise.allSettled() instead of Promise.all(), or start independent work in detached().',
   );

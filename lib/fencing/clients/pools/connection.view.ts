@@ -100,6 +100,7 @@ function createLateRunner(monitor: StatementMonitor, { getConnection }: ViewOpti
       await turn;
       if (!(await monitor.outcome)) throw createLateQueryError();
       warnAtCallSite(
+        'fencing-query-after-commit',
         'A query ran after its fenced transaction had committed, so it is not fenced. Add `await` to every query in the transaction callback.',
         callSite,
       );

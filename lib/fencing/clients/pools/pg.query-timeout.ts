@@ -12,7 +12,7 @@ export function warnAboutQueryTimeout(library: string, source: unknown): void {
   const timeout = /[?&]query_timeout=(\d+)/.exec(String(connectionString))?.[1] ?? option;
   if (!Number(timeout)) return;
   warnOnce(
-    'SQL',
+    'sql-query-timeout',
     `The option \`query_timeout\` of pg is unsafe with ${library}: after a timeout, a connection can return to the pool with its ` +
       'transaction open, and later writes on it are lost. Use `statement_timeout` instead.',
   );

@@ -29,7 +29,7 @@ export function watchExtensions({ _originalClient: root, _extensions: extensions
       restoreRequest();
       restoreTransaction();
       warn(
-        'FENCING',
+        'fencing-prisma-extension',
         'A Prisma extension has started its own transaction for a query of another one. This is unsafe: such writes are ' +
           'neither fenced nor rolled back. For row-level security, register the client without that extension, and call ' +
           'set_config() on currentTransaction() at the start of the method.',

@@ -12,7 +12,7 @@ export function inspectPrisma(client: object): void {
   warnAboutQueryTimeout('Prisma', getFields(adapter)['config']);
   if (!isPrisma6WithoutEngine(client)) return;
   warn(
-    'SQL',
+    'sql-prisma-engine',
     'Prisma 6 with engineType = "client" loses a connection of its pool whenever the server ends a transaction, until all ' +
       'queries hang. Upgrade to Prisma 7, or use the default engine.',
   );

@@ -197,6 +197,7 @@ export class QueryMonitor {
     if (commitsImplicitly(sql, this.fencedOn)) {
       if (runner !== this.runner) this.joined?.stack.fail(IMPLICIT_COMMIT);
       warnAtCallSite(
+        'fencing-early-commit',
         'A statement such as TRUNCATE, CREATE or ALTER has committed a fenced transaction early, so its writes are neither atomic ' +
           'nor fenced. Move the statement out of the transaction, or use DELETE instead of TRUNCATE.',
       );

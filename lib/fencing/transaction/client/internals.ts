@@ -15,7 +15,7 @@ export function checkInternals(library: string, root: unknown, paths: readonly s
   const missing = paths.find((path) => !hasPath(root, path.split('.')));
   if (missing === undefined) return true;
   warnOnce(
-    'FENCING',
+    'fencing-missing-internal',
     `This version of ${library} has no \`${missing}\`, which fenced transactions rely on. This is unsafe: ${consequence}. ` +
       `Upgrade nestjs-locked, or use a version of ${library} that its manual lists as tested.`,
   );

@@ -51,7 +51,7 @@ async function queryDialect<Tx>({ client, adapter }: AdaptedClient<Tx>): Promise
   } catch (error) {
     if (!progress.isAskingForIds || !UNAVAILABLE_CODES.has(adapter.decodeError(error).code)) throw error;
     warn(
-      'SQL',
+      'sql-txid-denied',
       'The database role cannot call txid_current() or txid_status(). This is unsafe with a commit hook, or a client that ' +
         'hides its connection: if a query that was not awaited fails, a fenced transaction can report success without a commit.',
     );

@@ -16,7 +16,7 @@ export async function discardSession(connection: unknown, error: ClientError): P
     return;
   }
   warn(
-    'SQL',
+    'sql-session-not-restored',
     'A fenced transaction could not restore the session of its connection, which may stay read-only in the pool. Reconnect the ' +
       'database client. If the client has its own timeout for transactions, turn that off.',
     String(error.message),

@@ -5,6 +5,7 @@ import { recordLoadSource } from '../../../core/recipes/refresh/enclosing-loads.
 import { warnOnce } from '../../../core/util/warn.js';
 import { warnAtCallSite } from '../../check/warn-at-call-site.js';
 import type { UnitOfWork } from './unit-of-work.js';
+import type { WarningId } from '../../../core/util/warning-catalogue.js';
 
 const INNER_LOCK =
   'wrote in its transaction under a lock that was taken after BEGIN. This is unsafe: that lock is released before COMMIT, ' +
@@ -24,7 +25,7 @@ export function checkQueryInside(unit: UnitOfWork, isWrite: boolean): void {
   if (unit.isSettled) return;
   unit.hasWritten ||= isWrite;
   if (unit.hasWritten) recordLoadSource(unit);
-  if (isWrite && holdsInnerLock(unit)) reportMistake(unit, INNER_LOCK);
+  if (isWrite && holdsInnerLock(unit)) reportMistake(unit, 'fencing-inner-lock', INNER_LOCK);
 }
 
 /**
@@ -32,24 +33,30 @@ export function checkQueryInside(unit: UnitOfWork, isWrite: boolean): void {
  *
  * @param bypass What to report if the running callback itself writes.
  */
-export function checkQueryOutside(unit: UnitOfWork, isWrite: boolean, bypass: string): void {
+export function checkQueryOutside(
+  unit: UnitOfWork,
+  isWrite: boolean,
+  bypass: string,
+  id: WarningId = 'fencing-outside-write',
+): void {
   if (!unit.sharesCaller || unit.state === 'committed') return;
   if (!isWrite) {
-    if (!unit.isOwner && unit.hasWritten && !unit.isSettled) reportMistake(unit, HANDLER_READ);
+    if (!unit.isOwner && unit.hasWritten && !unit.isSettled) reportMistake(unit, 'fencing-handler-read', HANDLER_READ);
     return;
   }
   if (!unit.isOwner && !listLeases(unit.leases).some(isInsideReentrantCall)) return;
-  if (unit.state === 'open' || unit.acceptsQueries()) reportMistake(unit, unit.isOwner ? bypass : HANDLER_BYPASS);
+  if (unit.state === 'open' || unit.acceptsQueries())
+    reportMistake(unit, unit.isOwner ? id : 'fencing-handler-write', unit.isOwner ? bypass : HANDLER_BYPASS);
   // Without joining, such a write would not have been part of the transaction anyway.
   else if (unit.target?.joinRepositories === false) return;
-  else if (unit.state === 'rolled back') reportMistake(unit, AFTER_ROLLBACK);
-  else unit.onRolledBack = () => reportMistake(unit, AFTER_ROLLBACK);
+  else if (unit.state === 'rolled back') reportMistake(unit, 'fencing-write-after-rollback', AFTER_ROLLBACK);
+  else unit.onRolledBack = () => reportMistake(unit, 'fencing-write-after-rollback', AFTER_ROLLBACK);
 }
 
 /** @param problem The rest of a sentence whose subject is the method. */
-export function reportMistake({ call: { method } }: UnitOfWork, problem: string): void {
-  if (method === undefined) warnAtCallSite(`A callback of fencedTransaction() ${problem}`);
-  else warnOnce('FENCING', `${method} ${problem}`);
+export function reportMistake({ call: { method } }: UnitOfWork, id: WarningId, problem: string): void {
+  if (method === undefined) warnAtCallSite(id, `A callback of fencedTransaction() ${problem}`);
+  else warnOnce(id, `${method} ${problem}`);
 }
 
 function holdsInnerLock({ leases }: UnitOfWork): boolean {

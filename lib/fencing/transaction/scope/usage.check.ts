@@ -33,7 +33,7 @@ export class UsageCheck {
     this.#unusedCalls.set(method, isLast ? 'done' : earlier + 1);
     if (!isLast) return;
     warn(
-      'FENCING',
+      'fencing-unused-transaction',
       `${method} has succeeded ${CALLS_BEFORE_WARNING} times without using its fenced transaction. This is unsafe: queries on the ` +
         'injected client are neither fenced nor rolled back. Run them on currentTransaction(client). If the method has only ' +
         'returned early, call currentTransaction(client) at its start.',

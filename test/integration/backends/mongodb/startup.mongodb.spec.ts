@@ -20,7 +20,7 @@ describe('the startup checks of the MongoDB backend', () => {
     server = await MongodbServer.start();
     admin = new MongoClient(server.adminUrl);
     db = admin.db();
-    jest.spyOn(process, 'emitWarning').mockImplementation((message) => void warnings.push(String(message)));
+    jest.spyOn(process, 'emitWarning').mockImplementation((warning) => void warnings.push((warning as Error).message));
   }, 300_000);
 
   afterEach(async () => {

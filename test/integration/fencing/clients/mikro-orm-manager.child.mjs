@@ -12,7 +12,7 @@ const locker = new Locker(memory({ singleProcess: true }));
 const run = (work, transactions = client.transactions) =>
   locker.using('key', (lease) => fencedTransaction(transactions, lease, work));
 const warnings = [];
-process.emitWarning = (message) => warnings.push(message);
+process.emitWarning = ({ message }) => warnings.push(message);
 
 const SCENARIOS = {
   /** Each call starts in the async context of the previous one. Counts what is left of the first ten in the 15th. */

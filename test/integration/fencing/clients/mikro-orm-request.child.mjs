@@ -37,7 +37,7 @@ const Payment = new EntitySchema({
   properties: { id, wallet: { kind: 'm:1', entity: () => Wallet, inversedBy: 'payments' } },
 });
 const warnings = [];
-process.emitWarning = (message) => warnings.push(message);
+process.emitWarning = ({ message }) => warnings.push(message);
 
 /** Defines a provider that has one dependency, and a locked method that calls its argument. */
 function defineService(token, keep) {

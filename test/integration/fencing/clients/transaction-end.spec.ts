@@ -27,7 +27,7 @@ describe.each(ENGINES)('the end of a fenced transaction on %s', (engine) => {
       return 'done';
     });
     expect([result, await bank.balances()]).toEqual(['done', [90, 100, 100]]);
-    expect(warn).toHaveBeenCalledWith(expect.stringContaining('had committed'), expect.anything());
+    expect(warn).toHaveBeenCalledWith(expect.objectContaining({ id: 'sql-error-after-commit' }));
   });
 
   if (engine === 'postgres') {

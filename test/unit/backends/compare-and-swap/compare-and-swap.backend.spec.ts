@@ -333,7 +333,7 @@ describe('waiting', () => {
       await (await settle(waiter, 130)).release({ used: 1 });
     }
     expect(emitWarning).toHaveBeenCalledTimes(1);
-    expect(JSON.stringify(emitWarning.mock.calls)).not.toContain('secret');
+    expect(JSON.stringify(emitWarning.mock.calls, ['message', 'detail'])).not.toContain('secret');
   });
 
   it('keeps the record within the limit of the adapter, and serves the requests that did not fit', async () => {

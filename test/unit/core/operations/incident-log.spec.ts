@@ -97,8 +97,11 @@ describe('the incident log', () => {
     emitWarning.mockRestore();
     expect(warnings).toEqual([
       [
-        expect.stringContaining('The log stream is closed.'),
-        expect.objectContaining({ code: 'NESTJS_LOCKED_LOGGER', detail: expect.stringContaining('has been held') }),
+        expect.objectContaining({
+          message: expect.stringContaining('The log stream is closed.'),
+          code: 'NESTJS_LOCKED_LOGGER',
+          detail: expect.stringContaining('has been held'),
+        }),
       ],
     ]);
     expect(call.lease?.state).toBe('held');

@@ -76,7 +76,8 @@ export class JoinedTransaction implements Lender {
     const hasSubscriber = this.dataSource.subscribers.some(
       (subscriber) => 'afterTransactionCommit' in subscriber || 'beforeTransactionCommit' in subscriber,
     );
-    if (hasSubscriber && this.monitor.unit) reportMistake(this.monitor.unit, COMMIT_SUBSCRIBER);
+    if (hasSubscriber && this.monitor.unit)
+      reportMistake(this.monitor.unit, 'fencing-commit-subscriber', COMMIT_SUBSCRIBER);
     await this.stack.begin(runner, parent);
     if (level === undefined) return;
     const actual = await readIsolation(runner, this.engine, this.isolation);

@@ -69,8 +69,10 @@ function watchRunners(prototype: object): void {
     const sql = String(args[0]);
     const writes = isWrite(sql);
     return (async () => {
-      if (writes ? !writesQueryCache(sql, getDataSource(runner)) : /\bFROM\b/i.test(sql))
-        checkQueryOutside(unit, writes, innerRunners.has(runner) ? BYPASS : CALLER_TRANSACTION);
+      if (writes ? !writesQueryCache(sql, getDataSource(runner)) : /\bFROM\b/i.test(sql)) {
+        if (innerRunners.has(runner)) checkQueryOutside(unit, writes, BYPASS);
+        else checkQueryOutside(unit, writes, CALLER_TRANSACTION, 'fencing-caller-transaction');
+      }
       return await send(...args);
     })();
   });

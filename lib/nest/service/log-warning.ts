@@ -1,0 +1,9 @@
+import { Logger } from '@nestjs/common';
+import { warn } from '../../core/util/warn.js';
+import type { WarningId } from '../../core/util/warning-catalogue.js';
+
+/** Writes to the NestJS logger. An unsafe message has an ID, and is also a process warning, so that a test can find it. */
+export function logWarning(message: string, id?: WarningId): void {
+  new Logger('nestjs-locked').warn(message);
+  if (id) warn(id, message);
+}

@@ -1,0 +1,315 @@
+/** The manual's text for each ID of the warning catalogue: a part of the message, and its cause and fix. */
+export const DESCRIPTIONS = {
+  'cache-clear-deletes-locks': [
+    'Calling clear() on the cache would delete held locks …',
+    'The cache has no namespace, and uses the same Redis database as the locks. Give the cache a `namespace`, or [use another database](../guides/caches.md#keep-the-cache-apart-from-the-locks).',
+  ],
+  'cache-not-shared': [
+    "Another process just loaded …, but the value is not in this process's cache",
+    'The processes do not share the cache, so each of them loads the value. Use a [shared cache](../guides/caches.md#choose-a-cache). If two caches use the same keys, set a different `namespace` for each.',
+  ],
+  'cache-reserved-suffix': [
+    'The cache key … ends with `#date`',
+    'The key [names the timestamp of another value](../guides/caches.md#choose-a-cache), so it is never cached. Emitted once. Validate the value at its end.',
+  ],
+  'copies-loaded': [
+    'This process has loaded several copies of nestjs-locked',
+    "One copy's `detached()` has no effect on the leases of another. The message has the paths of the copies. [Install one copy](../guides/integrations.md#monorepos), and do not load both its ESM and its CommonJS build.",
+  ],
+  'fencing-guard-outside-transaction': [
+    'guard() ran outside a transaction',
+    "A stale holder can still write. Not detected on SQLite, or if `NODE_ENV` is `production`. Run `execute` on the transaction's client, not on the pool or the root client.",
+  ],
+  'fencing-nested-mongodb-transaction': [
+    'A MongoDB fenced transaction was started inside another one',
+    'The inner transaction commits even if the outer one rolls back, and runs again if the outer one is retried. Lock all keys in one call, and use one transaction.',
+  ],
+  'fencing-ambiguous-token': [
+    'fencedUpdate() stores the token of one key',
+    "The call holds several keys, and the stored token may belong to the key of another record. Pass `currentLease(key)` with the record's key, or use a fenced transaction.",
+  ],
+  'fencing-query-after-commit': [
+    'A query ran after its fenced transaction had committed',
+    "The query [was not awaited](../guides/transactions/errors.md#queries-that-are-not-awaited), and ran without the fencing check. Add `await`, or use the application's client for work that follows the transaction.",
+  ],
+  'fencing-host-after-rollback': [
+    'txHost.tx was used after its fenced transaction had rolled back',
+    "It is now the application's client, so a write commits although the call has failed. Use `Promise.allSettled()` instead of `Promise.all()`. Start independent work in `detached()`.",
+  ],
+  'fencing-early-commit': [
+    '… has committed a fenced transaction early',
+    'Earlier writes stay if the call fails, and later ones are not fenced. Remove `commitTransaction()`, or move the statement that commits implicitly out of the transaction.',
+  ],
+  'fencing-outside-write': [
+    '… wrote through a repository or the DataSource, outside its fenced transaction',
+    'The write is neither fenced nor rolled back. Set `joinRepositories: true`, or use `currentTransaction()`. Wrap an intended write in `detached()`.',
+  ],
+  'fencing-handler-write': [
+    '… shared its lease with an event handler that wrote',
+    'The write is outside the transaction. Use `currentTransaction()`, or await `emitAsync()` with `joinRepositories: true`.',
+  ],
+  'fencing-write-after-rollback': [
+    '… left a task running that wrote although the transaction was rolled back',
+    'The write is stored, unfenced. Await every query, and use `Promise.allSettled()` instead of `Promise.all()`.',
+  ],
+  'fencing-inner-lock': [
+    '… wrote in its transaction under a lock that was taken after BEGIN',
+    "That lock is released before COMMIT, so its next holder does not see the write. Add the key to the method's own keys, or call `once()` outside the transaction.",
+  ],
+  'fencing-caller-transaction': [
+    "… wrote on its caller's transaction or query runner, or on a connection or transaction from outside",
+    'The write is not fenced, and can commit after the release. Remove the outer transaction, or lock around it and call [`guard()`](../guides/transactions/guard.md) in it.',
+  ],
+  'fencing-second-instance': [
+    '… wrote through a second instance of its Prisma service',
+    'Only the registered instance joins. Provide the service in one module. If the instance is for another database, register it too.',
+  ],
+  'fencing-handler-read': [
+    '… started an event handler that read from the database',
+    "The handler does not see its publisher's uncommitted writes. Publish the event in `afterCommit()`.",
+  ],
+  'fencing-commit-subscriber': [
+    '… began a nested transaction on a data source with a commit subscriber',
+    "With `joinRepositories` it is a savepoint, so a subscriber that waits for its query runner's commit never fires. Publish with `afterCommit()`.",
+  ],
+  'fencing-unused-transaction': [
+    '… has succeeded 10 times without using its fenced transaction',
+    'Queries on the injected client are neither fenced nor rolled back. Run them on `currentTransaction(client)`. Not detected with a custom client, and not always if `transaction` is replaced.',
+  ],
+  'fencing-missing-internal': [
+    'This version of … has no …, which fenced transactions rely on',
+    'The client has changed its internals, and the message says what is unprotected. Upgrade this package, or use a [tested version](compatibility.md#database-clients).',
+  ],
+  'fencing-prisma-extension': [
+    'A Prisma extension has started its own transaction',
+    'The query is neither fenced nor rolled back. Register the client [without that extension](../guides/transactions/prisma.md#row-level-security).',
+  ],
+  'fencing-manager-without-context': [
+    'An EntityManager with `useContext: false` was used',
+    'Its queries are neither fenced nor rolled back. Use `currentTransaction(em)`, or set `useContext: true`.',
+  ],
+  'fencing-request-manager-missing': [
+    "… has no property with the request's EntityManager",
+    'Unsafe if that manager has filters, because the transaction lacks them. Keep the manager in [an ordinary property](../guides/transactions/mikro-orm.md#the-requests-manager).',
+  ],
+  'job-blocked': [
+    'The job … lost its lock, because the event loop was blocked …',
+    'The lease could not be renewed. Another process may run the same tick again. Set `lease` to more than twice the longest synchronous step, or move that step to a worker thread.',
+  ],
+  'job-early': [
+    'The job … was triggered … s early',
+    "This machine's clock is more than 5 s ahead of the backend's clock, so this process skipped the tick. Correct the clock. If every process is ahead, the job does not run at all.",
+  ],
+  'job-given-up': [
+    'The job … was given up for this tick',
+    'In three attempts, the process died or lost the lock. The tick is not run again. Check whether the job crashes the process, or blocks the event loop for longer than its `lease`. Then [run it now](../guides/jobs.md#run-a-job-now).',
+  ],
+  'key-route-style': [
+    'Key template … has :id, which is literal text',
+    'The template names a parameter in the style of a route, as in `orders/:id`. Calls with different values share one lock. Write a placeholder: `orders/<id>`.',
+  ],
+  'key-renamed-parameter': [
+    'Key template … may lock the wrong argument',
+    'Unsafe if a [bundler](../guides/integrations.md#bundling) has turned `(id, id2)` into `(id2, id22)`: `<id2>` then locks the first argument. Use the position, such as `<1>`, or `@LockKey()`.',
+  ],
+  'key-spelling': [
+    '… is a UUID with upper-case letters, or … is declared as a number',
+    'Two spellings of one ID lock different keys, but find the same row. [Convert the ID first](../guides/locks/keys.md#one-spelling-for-each-id).',
+  ],
+  'key-reserved-suffix': [
+    'The lock key … ends with `#claim`',
+    'The key has a [reserved suffix](../guides/locks/keys.md#reserved-suffixes). Emitted once for each suffix. Validate the value at its end.',
+  ],
+  'key-missing-value': [
+    'The lock key … contains `undefined`',
+    'The key has `undefined`, `null`, `NaN`, `Invalid Date` or `[object Object]` in place of a value. Unrelated calls share one lock, and `once()` runs only the first. Validate the value before you build the key.',
+  ],
+  'key-claim-and-lock': [
+    'The key … is used for both a claim and a lock',
+    'A [claim and a lease](../guides/claims.md#claims-and-leases) do not exclude each other. Emitted once per backend. Use claims in all code that must be excluded, or give the lock a different key.',
+  ],
+  'leader-failed': [
+    'The leader callback for … failed',
+    'The callback threw an error. `detail` has its stack. Fix or handle the error.',
+  ],
+  'leader-returned': [
+    'The leader callback for … returned',
+    'The callback returned while the process was still the leader. Keep the callback running until `lease.signal` aborts.',
+  ],
+  'leader-never-runs': [
+    '… is a @Leader, but will never run',
+    'The instance was created after startup, such as in a lazily loaded module. Import the module at startup, or call `locks.lead()`.',
+  ],
+  'logger-failed': [
+    'The logger failed to write the following warning',
+    'Your logger threw an error or rejected. `detail` has the [line that it did not write](../guides/operations.md#logs). Locking is not affected. Fix the logger.',
+  ],
+  'metrics-label-limit': [
+    'The lock metrics have reached their limit of … labels',
+    "Further [labels](../guides/monitoring.md#labels) are reported as `(other)`. Usually, a `label` is built from a key. Use a fixed `label` such as `'order:<id>'`, or raise `maxLabels`.",
+  ],
+  'metrics-global-registry': [
+    'The lock metrics are in the global registry of …',
+    "The process has loaded both `prom-client` and `@prometheus-io/client`, and may serve only the latter's registry. Set [`registry`](../guides/monitoring.md#prometheus) to the one that you serve.",
+  ],
+  'metrics-no-provider': [
+    'The lock metrics are not recorded',
+    'OpenTelemetry had no working meter provider when the application started. Start the SDK with a metric reader first, or set `metrics: false`.',
+  ],
+  'module-lock-in-transaction': [
+    '… acquires its lock inside a transaction',
+    'The lock is released before COMMIT, so its next holder does not see the writes. Put `@Locked` above `@Transactional`.',
+  ],
+  'module-unfenced-host': [
+    '… queries on `txHost.tx` … are neither fenced nor rolled back',
+    'Register [`clsTransactions(txHost)`](../guides/transactions/nestjs-cls.md). With TypeORM, set `joinRepositories: true`.',
+  ],
+  'module-separate-memory': [
+    'LockModule is imported more than once, each time with its own memory backend',
+    'The backends do not exclude each other. Import the module once.',
+  ],
+  'module-request-scoped': [
+    'LockModule is request-scoped',
+    'With `memory()`, each request has its own locks. Inject only singletons into `forRootAsync()`.',
+  ],
+  'module-unlocked-override': [
+    'These methods override a @Locked method',
+    'They run without a lock. Add `@Locked` to the overrides.',
+  ],
+  'module-missing-internal': [
+    'nestjs-locked relies on …',
+    'Another package has changed its internals, so event handlers share a lease, or jobs lose their locks at shutdown. Upgrade this package.',
+  ],
+  'mongodb-no-ttl-index': [
+    'The MongoDB collection … has no TTL index',
+    'The backend could not create the index, and `detail` says why. Locks work, but the documents of idle keys are never deleted. [Grant `createIndex`](../backends/mongodb.md#privileges-and-startup-checks), or run the command in the message.',
+  ],
+  'mongodb-sharded': [
+    'This MongoDB cluster is sharded',
+    "A `mongos` whose clock is ahead can grant a lock that is still held. [Keep the routers' clocks in sync](../backends/mongodb.md#sharded-clusters), and use fencing.",
+  ],
+  'redis-eviction': [
+    'Redis may evict locks',
+    'When its memory is full, Redis may delete a lock that is held. Set `maxmemory-policy` to `noeviction`, or use another server for locks.',
+  ],
+  'redis-key-prefix': [
+    'Locks ignore the keyPrefix … of the node-redis client',
+    'Unsafe if other processes use ioredis, which applies the prefix: they then lock different Redis keys. [Remove or move the prefix](../backends/redis.md#using-connection-options-or-your-own-client) in all processes.',
+  ],
+  'redis-duplicate-nodes': [
+    'Nodes … of the Redis quorum are the same server',
+    'Unsafe if that server loses its data, because it has two votes. List each server only once.',
+  ],
+  'redis-even-quorum': [
+    'A quorum of … Redis servers tolerates no more failures than …',
+    'The quorum has an even number of servers. Use an odd number.',
+  ],
+  'redis-clock': [
+    "The Redis clock differs from this host's clock",
+    'The clocks differ by more than 5 s. Leases and fencing tokens follow the Redis clock. Check the time on both hosts.',
+  ],
+  'redis-missing-slots': [
+    'The Redis cluster serves only … of 16384 slots',
+    'Keys in the other slots cannot be locked. Check the nodes of the cluster.',
+  ],
+  'redis-subscribe-denied': [
+    'The Redis user is not allowed to subscribe',
+    'Waiters poll, so they get a released lock later. Grant the [required privileges](../../SECURITY.md).',
+  ],
+  'redis-keys-denied': [
+    'The Redis user is not allowed to access the keys of a test lock',
+    "Locks fail unless the user's patterns cover their keys. Add the patterns that the warning names.",
+  ],
+  'redis-commands-denied': [
+    'The Redis user is not allowed to run …',
+    'The user is restricted to a namespace, and lacks these commands. Grant the [required privileges](../../SECURITY.md).',
+  ],
+  'reentrancy-unawaited-call': [
+    '… its holder does not seem to wait for that call',
+    'Unsafe, unless the holder [waits in a way that the check cannot see](../guides/locks/nested-calls.md#calls-that-the-holder-does-not-wait-for). Start the call inside `detached()`, or set `reentrant: false`. If the holder does wait, set `reentrant: true`.',
+  ],
+  'reentrancy-lock-order': [
+    'Two calls acquire the same two locks in opposite orders',
+    "An event handler holds one key and waits for its publisher's, which [can deadlock](../guides/locks/several-keys.md#deadlock-detection) until a wait ends. Acquire both keys in one call, or always in the same order.",
+  ],
+  'reentrancy-handler-joined': [
+    '… was joined by … in an event handler',
+    'Unsafe, unless the publisher waits for the [handler](../guides/locks/nested-calls.md#event-handlers), for example for a reply event. If it does, set `reentrant: true`. Otherwise set `reentrant: false` and a longer `wait`.',
+  ],
+  'sql-synchronous-commit': [
+    'synchronous_commit is off',
+    'After a crash of PostgreSQL, a lock that is still held can be granted again. Turn the setting on for the role that the locks use.',
+  ],
+  'sql-flush-log': [
+    'innodb_flush_log_at_trx_commit is not 1',
+    'After a crash of MySQL or MariaDB, a lock that is still held can be granted again. Change the setting to 1.',
+  ],
+  'sql-no-notifications': [
+    'PostgreSQL notifications do not arrive',
+    'Waiters poll. The usual cause is a [pooler in transaction mode](../backends/sql/connections.md#pgbouncer-and-other-proxies). Set `listen` to a URL that connects directly to the server, or to `false`.',
+  ],
+  'sql-listen-failed': [
+    'Cannot listen for notifications at the `listen` URL',
+    'The server refused that connection, so waiters poll. Correct the URL, its credentials or its TLS settings.',
+  ],
+  'sql-error-after-commit': [
+    'The database client failed after a fenced transaction had committed',
+    'The data is written, and the call returns its result. A commit hook threw, or the connection was lost. `detail` has the error. Fix the hook, or check the connection.',
+  ],
+  'sql-notify-denied': [
+    'The database role cannot call pg_notify',
+    'Waiters poll. Some PostgreSQL-compatible servers do not have this function. Grant `EXECUTE` on `pg_notify`, or set `listen: false`.',
+  ],
+  'sql-txid-denied': [
+    'The database role cannot call txid_current() or txid_status()',
+    'Unsafe with Prisma, a custom client or a commit hook. If a query that was not awaited fails, a call can succeed without a commit. Grant `EXECUTE` on both functions.',
+  ],
+  'sql-session-not-restored': [
+    'A fenced transaction could not restore the session',
+    'Writes on that MySQL or MariaDB connection may fail until it is closed. Reconnect the client. With Prisma, [turn off its `timeout`](../guides/transactions/custom-clients.md#change-the-isolation-level).',
+  ],
+  'sql-query-timeout': [
+    'The option `query_timeout` of pg is unsafe',
+    'pg can drop a ROLLBACK, and the client reuses the connection with its transaction open. Later writes on it are lost. Use `statement_timeout`.',
+  ],
+  'sql-kysely-version': [
+    'This version of Kysely is unsafe',
+    'Queued queries can commit after a rollback. [Upgrade Kysely](../guides/transactions/kysely.md).',
+  ],
+  'sql-postgres-js-version': [
+    'Version 3 of the package `postgres` is unsafe',
+    "After a server timeout, a stale holder's queries run outside the transaction. Upgrade to version 4, or use `pg`.",
+  ],
+  'sql-prisma-engine': [
+    'Prisma 6 with engineType = "client" loses a connection',
+    'Each idle timeout makes the pool smaller, until all queries hang. Upgrade to Prisma 7, or use the default engine.',
+  ],
+  'sql-mikro-orm-version': [
+    'This version of MikroORM ends the process',
+    'It does not handle a connection that the server closes. Upgrade to MikroORM 7.2.5 or newer.',
+  ],
+  'sql-row-level-security': [
+    'Row-level security is enabled on …',
+    'Writes fail, and reads such as `getClaim()` miss rows. [Add a policy](../backends/sql/tables.md#row-level-security).',
+  ],
+  'store-unavailable': [
+    '… cannot use its lock backend and will keep retrying',
+    "A leader election or a scheduled job is paused in this process. It retries every second, and warns once per outage. The message ends with the backend's error. See [The backend is down](../guides/runbook.md#the-backend-is-down).",
+  ],
+  'store-watch-failed': [
+    'The lock backend … could not watch a key',
+    'The `watch` method of a [compare-and-swap adapter](../guides/custom-backends.md#optional-members) failed. Locks work, but the waiter polls. Check the connection and the privileges.',
+  ],
+  'url-ambiguous': [
+    'Option … is ambiguous',
+    "The path or query of a Redis, SQL or ZooKeeper URL contains `@`. The password probably has a special character, so a part of it may be read as the host. Percent-encode the user name and password, for example with `encodeURIComponent()`. If the `@` belongs to the path, write the host's port or its fully qualified name.",
+  ],
+  'zookeeper-unencrypted': [
+    'The ZooKeeper connection to … is not encrypted',
+    'The name or address of a server is neither local nor private, and the client has no TLS support. Connect through a private network or a tunnel.',
+  ],
+  'zookeeper-session-timeout': [
+    'ZooKeeper negotiated a session timeout of …',
+    "The servers do not allow the requested `session`. Their value decides how long the locks of a dead process remain. Set `session` between the servers' `minSessionTimeout` and `maxSessionTimeout`, or change those limits.",
+  ],
+};
