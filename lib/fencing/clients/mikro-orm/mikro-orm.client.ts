@@ -15,7 +15,7 @@ import { warnAfterCommit } from '../../transaction/transaction.errors.js';
 import { findKnexConnection, watchKnex } from '../knex.client.js';
 import { refuseLateQueries, releaseAfterFailedRollback } from '../kysely/controlled-transaction.js';
 import { findKyselyConnection, watchKysely } from '../kysely/kysely.client.js';
-import { type Cleanup, findRequest, type RequestManager } from './mikro-orm.request.js';
+import { type Cleanup, confirmDeletions, findRequest, type RequestManager } from './mikro-orm.request.js';
 
 /** A transaction or savepoint. It comes from Knex in MikroORM 6, and from Kysely in 7. */
 interface Context {
@@ -45,7 +45,10 @@ export function mikroOrmTransactions<Client extends WithMethods<'transactional'>
     client,
     transaction: (work) => runTransaction(em as object as RequestManager, work as (tx: object) => Promise<unknown>),
     query: (tx, sql) => execute(tx as Manager, sql),
-    flush: (tx) => (tx as Methods<'flush'>).flush(),
+    async flush(tx) {
+      await (tx as Methods<'flush'>).flush();
+      await confirmDeletions(tx as RequestManager);
+    },
     isInTransaction: (except) => isInMikroOrmTransaction(em) && getRoot(em) !== getRoot(except),
   };
   return withHooks(transactions, {

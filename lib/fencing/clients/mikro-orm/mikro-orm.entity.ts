@@ -45,6 +45,7 @@ interface State {
   __populated?: boolean;
   __em: unknown;
   toReference(): object;
+  getSchema(): string | undefined;
 }
 
 export type Entity = Values & { readonly __helper: State };

@@ -6,7 +6,14 @@ import { intercept } from '../../../core/util/intercept.js';
 import { isInherited } from '../../transaction/scope/transaction-scopes.js';
 import { warnAfterCommit } from '../../transaction/transaction.errors.js';
 import { clientAliases, clientScopes } from '../../transaction/scope/current-transaction.js';
-import { type Entity, type EntityOwner, getIdentity, type Identity } from './mikro-orm.entity.js';
+import {
+  type Entity,
+  type EntityOwner,
+  findManaged,
+  getIdentity,
+  getState,
+  type Identity,
+} from './mikro-orm.entity.js';
 import { mergeEntities } from './mikro-orm.merge.js';
 import { hasMethods, type Methods } from '../../transaction/client/transaction-client.js';
 
@@ -15,12 +22,14 @@ export interface RequestManager extends EntityOwner {
   readonly config: unknown;
   readonly global?: boolean;
   fork(): Methods<'transactional'>;
+  count(entityClass: object, where: object, options: object): Promise<number>;
   getContext(validate: false): RequestManager;
   getTransactionContext(): unknown;
   getEventManager(): Methods<'registerSubscriber', void>;
 }
 
 interface FlushEvent {
+  readonly em: object;
   readonly uow: { getChangeSets(): { readonly type: string; readonly entity: Entity }[] };
 }
 
@@ -61,13 +70,35 @@ export function findRequest(em: RequestManager): [RequestManager, connect: (tx: 
   ];
 }
 
+/** For the manager of each transaction: the request's rows that a savepoint has deleted, and all confirmed deletions. */
+const deletions = new WeakMap<object, { readonly unconfirmed: Entity[]; readonly deleted: Identity[] }>();
+
+/** MikroORM does not report whether a savepoint has rolled back, so this asks the database. */
+export async function confirmDeletions(tx: RequestManager): Promise<void> {
+  const { unconfirmed = [], deleted } = deletions.get(tx) ?? {};
+  for (const entity of unconfirmed.splice(0)) {
+    const state = getState(entity);
+    const count = await tx.count(state.__meta.class, entity, {
+      filters: false,
+      cache: false,
+      schema: state.getSchema(),
+    });
+    if (count === 0) deleted?.push(getIdentity(tx, entity));
+  }
+}
+
 function mergeAfterCommit(tx: RequestManager, request: RequestManager, em: RequestManager): Cleanup {
   // The registered manager may live as long as the process, so it must not collect entities.
   const addsEntities = request !== em;
   const deleted: Identity[] = [];
-  const afterFlush = ({ uow }: FlushEvent): void => {
-    for (const { type, entity } of uow.getChangeSets())
-      if (type.startsWith('delete')) deleted.push(getIdentity(tx, entity));
+  const unconfirmed: Entity[] = [];
+  deletions.set(tx, { unconfirmed, deleted });
+  const afterFlush = ({ uow, em: flushed }: FlushEvent): void => {
+    for (const { type, entity } of uow.getChangeSets()) {
+      if (!type.startsWith('delete')) continue;
+      if (flushed === tx) deleted.push(getIdentity(tx, entity));
+      else if (findManaged(request, entity)) unconfirmed.push(entity);
+    }
   };
   // The transaction has its own copy of the event manager.
   tx.getEventManager().registerSubscriber({ afterFlush });

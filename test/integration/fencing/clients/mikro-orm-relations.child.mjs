@@ -48,6 +48,17 @@ const orm = await MikroORM.init({ clientUrl, entities: [Order, Invoice, Line, Ta
 const { em } = orm;
 const load = (entity, key, ...populate) => em.findOneOrFail(entity, key, { populate });
 
+async function deleteInSavepoint(run, end) {
+  const { tags } = await load(Order, 1, 'tags');
+  const deleteTag = async () =>
+    await em
+      .remove(await load(Tag, 1))
+      .flush()
+      .then(end);
+  const outcome = await run(() => em.transactional(deleteTag, { clear: true }).catch(String));
+  return { outcome, tags: tags.getIdentifiers() };
+}
+
 const SCENARIOS = {
   async linked(run) {
     await load(Order, 2);
@@ -72,6 +83,8 @@ const SCENARIOS = {
     await em.remove(await run(() => load(Invoice, 1))).flush();
     return order.invoice?.id;
   },
+  restored: (run) => deleteInSavepoint(run, () => Promise.reject(new Error('declined'))),
+  released: (run) => deleteInSavepoint(run, () => 'deleted'),
   async moved(run) {
     const order = await load(Order, 1, 'lines', 'invoice');
     await run(async () => {

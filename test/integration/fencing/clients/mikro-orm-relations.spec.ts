@@ -11,6 +11,7 @@ const CASES = [
   ['keeps a returned entity that is passed to set() of its collection', 'kept'],
   ['removes a returned entity from a collection that the method has not loaded', 'removed'],
   ['clears the relations to a returned entity that the request deletes', 'deleted'],
+  ['keeps the pivot row of an item whose deletion a savepoint has rolled back', 'restored'],
   ['takes a moved entity from its former parent', 'moved'],
   ['flushes a change to a returned collection', 'collection'],
   ['keeps the unflushed order of a collection', 'reordered'],
@@ -24,7 +25,7 @@ const CASES = [
 const bank = useBank('postgres');
 
 describe.each(IS_FULL_RUN ? [6, 7] : [6])('like em.transactional() of MikroORM %i, a fenced transaction', (version) => {
-  let results: Record<(typeof CASES)[number][1], { expected: unknown; actual: unknown }>;
+  let results: Record<(typeof CASES)[number][1] | 'released', { expected: unknown; actual: unknown }>;
 
   beforeAll(async () => {
     const folder = version === 7 ? 'clients' : '';
@@ -37,5 +38,9 @@ describe.each(IS_FULL_RUN ? [6, 7] : [6])('like em.transactional() of MikroORM %
 
   it.each(CASES)('%s', (_, name) => {
     expect(results[name].actual).toEqual(results[name].expected);
+  });
+
+  it("removes an item that a successful savepoint has deleted from the request's collection", () => {
+    expect(results.released.actual).toMatchObject({ result: '{"outcome":"deleted","tags":[2]}' });
   });
 });
