@@ -5,13 +5,13 @@ import { PrismaPg } from '@prisma/adapter-pg';
 const WASM = new URL('node_modules/.generated/library/query_engine_bg.wasm', import.meta.url);
 
 /** The default engine, in its WebAssembly build. The native build is not in the npm registry. */
-export async function openPrisma(url, poolSize) {
+export async function openPrisma(url, poolSize, extend = (PrismaClient) => PrismaClient) {
   const { default: generated } = await import('./node_modules/.generated/library/wasm.js');
   // The generated loader needs a bundler.
   const getQueryEngineWasmModule = async () => new WebAssembly.Module(await readFile(WASM));
   const configOverride = (config) => ({ ...config, engineWasm: { ...config.engineWasm, getQueryEngineWasmModule } });
   const adapter = new PrismaPg({ connectionString: url, max: poolSize });
-  return new generated.PrismaClient({ adapter, __internal: { configOverride } });
+  return new (extend(generated.PrismaClient))({ adapter, __internal: { configOverride } });
 }
 
 /** `engineType = "client"`. */

@@ -4,7 +4,8 @@ import { PrismaPg } from '@prisma/adapter-pg';
 
 export { TransactionalAdapterPrisma } from '@nestjs-cls/transactional-adapter-prisma';
 
-export async function openPrisma(url, poolSize) {
+/** @param extend Returns the class to instantiate. */
+export async function openPrisma(url, poolSize, extend = (PrismaClient) => PrismaClient) {
   const { protocol, hostname: host, port, username: user, password, pathname, searchParams } = new URL(url);
   const provider = protocol === 'postgres:' ? 'postgresql' : 'mysql';
   const { default: generated } = await import(`./node_modules/.generated/${provider}/index.js`);
@@ -13,5 +14,5 @@ export async function openPrisma(url, poolSize) {
     provider === 'postgresql'
       ? new PrismaPg({ ...account, ...Object.fromEntries(searchParams), max: poolSize })
       : new PrismaMariaDb({ ...account, connectionLimit: poolSize, allowPublicKeyRetrieval: true });
-  return new generated.PrismaClient({ adapter });
+  return new (extend(generated.PrismaClient))({ adapter });
 }

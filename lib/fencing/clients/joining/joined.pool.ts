@@ -85,7 +85,7 @@ function createQuery(send: (args: unknown[]) => unknown): Method {
     try {
       return send(args);
     } catch (error) {
-      if (hasMethods(args[0], 'submit')) throw error;
+      if (!(error instanceof Error) || hasMethods(args[0], 'submit')) throw error;
       return replyAsPg(args, () => Promise.reject(error));
     }
   };

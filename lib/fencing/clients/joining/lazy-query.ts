@@ -11,7 +11,7 @@ export function guardQuery(query: unknown, check: () => void): unknown {
       check();
       return query;
     } catch (error) {
-      return Promise.reject(error);
+      return rejectQuery(error as Error);
     }
   };
   return new Proxy(query as object, {

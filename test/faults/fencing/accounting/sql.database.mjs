@@ -5,6 +5,7 @@ import { createPool } from 'mysql2/promise';
 import { currentTransaction } from 'nestjs-locked/fencing';
 import { Pool } from 'pg';
 import { openClient } from '../../../integration/fencing/clients/open-client.mjs';
+import { openJoinedDrizzle, openJoinedPrisma } from './joined.clients.mjs';
 
 const POSTGRES = {
   connectionId: 'SELECT CAST(pg_backend_pid() AS text) AS id',
@@ -52,22 +53,34 @@ async function openTypeOrm(url, poolSize, entities) {
   };
 }
 
-/** Sends all queries to the data source, as an injected repository does. */
-async function openJoinedTypeOrm(url, poolSize) {
-  const opened = await openTypeOrm(url, poolSize);
-  const dataSource = opened.providers[0].useValue;
+function useInjected(injected) {
   const methods = new AsyncLocalStorage();
   return {
-    ...opened,
-    joinRepositories: true,
-    current: () => dataSource.manager,
+    injected,
+    current: () => injected,
     // The manual lists these cases: event handlers, and tasks that outlive the method, use the pool.
-    isOutside: (manager) => manager === dataSource.manager && !methods.getStore()?.isRunning,
+    isOutside: (tx) => tx === injected && !methods.getStore()?.isRunning,
     runListener: (listener) => methods.run(undefined, listener),
     runMethod(work) {
       const method = { isRunning: true };
       return methods.run(method, work).finally(() => (method.isRunning = false));
     },
+  };
+}
+
+const openJoined = (open) => async (url, poolSize) => {
+  const opened = await open(url, poolSize);
+  return { ...opened, ...useInjected(opened.client), controls: [], waitsForNested: true };
+};
+
+/** Sends all queries to the data source, as an injected repository does. */
+async function openJoinedTypeOrm(url, poolSize) {
+  const opened = await openTypeOrm(url, poolSize);
+  const dataSource = opened.providers[0].useValue;
+  return {
+    ...opened,
+    ...useInjected(dataSource.manager),
+    joinRepositories: true,
     controls: opened.controls.map((control) => () => control({ queryRunner: dataSource.createQueryRunner() })),
   };
 }
@@ -131,7 +144,12 @@ export async function openSql({ client: name, url, adminUrl, poolSize, entities 
   const ask = async (sql) => getRows(await admin.query(sql));
   const [{ version }] = await ask('SELECT version() AS version');
   const sql = url.startsWith('postgres:') ? POSTGRES : mysql(/mariadb/i.test(version));
-  const open = { TypeORM: openTypeOrm, 'TypeORM with joinRepositories': openJoinedTypeOrm }[name];
+  const open = {
+    TypeORM: openTypeOrm,
+    'TypeORM with joinRepositories': openJoinedTypeOrm,
+    'Prisma with joinTransactions': openJoined(openJoinedPrisma),
+    'Drizzle with joinTransactions': openJoined(openJoinedDrizzle),
+  }[name];
   const client = await (open ? open(url, poolSize, entities) : openRegistered(name, url, poolSize));
   const { query } = client;
   const rawControls = client.allowsRawControl ? [] : sql.controls.map((text) => (tx) => query(tx, text));

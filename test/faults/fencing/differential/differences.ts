@@ -14,6 +14,8 @@ export interface Observation {
   readonly outcome: Outcome;
   /** The result of each step, and each error that the program has caught. */
   readonly log: readonly { readonly caught?: Outcome }[];
+  /** The length of the log when a nested transaction first failed. */
+  readonly nestFailedAt?: number;
   /** The outcome of closing the client, if the program has done that. */
   readonly closed?: unknown;
   readonly rows: { readonly entries: readonly unknown[] };
@@ -40,7 +42,7 @@ interface AllowedDifference {
   readonly link: string;
   /** Whether the entry is about a transaction that has committed. By default, it is about one that has not. */
   readonly isCommitted?: boolean;
-  /** Whether the own transaction continues outside any transaction. The fenced one must then store nothing. */
+  /** Whether the own transaction continues where the fenced one fails. The fenced one must then store nothing. */
   readonly ownEscapes?: boolean;
   readonly applies: (comparison: Comparison, target: Target) => boolean;
 }
@@ -130,6 +132,16 @@ export const ALLOWED_DIFFERENCES: readonly AllowedDifference[] = [
       fenced.outcome.error !== undefined &&
       refusesRemainingSteps(own, fenced),
   },
+  {
+    name: 'with joinTransactions(), a failed nested transaction fails the call',
+    link: 'docs/guides/transactions/join-transactions.md#nested-transactions',
+    ownEscapes: true,
+    applies: ({ own, fenced }, { client }) =>
+      client.endsWith('joinTransactions') &&
+      own.nestFailedAt !== undefined &&
+      isDeepStrictEqual(own.log.slice(0, own.nestFailedAt), fenced.log.slice(0, own.nestFailedAt)) &&
+      !('returned' in fenced.outcome),
+  },
 ];
 
 /** Whether the logs differ, and no fenced step succeeds from the first difference on. */
@@ -140,6 +152,9 @@ function refusesRemainingSteps(own: Observation, fenced: Observation): boolean {
 
 /** The clone has the same prototypes as a child's message, which is created outside Jest's sandbox. */
 const UNCHANGED_ROWS = structuredClone({ entries: [], accounts: [{ id: 1, balance: 100 }], orders: [] });
+
+/** The step `setVariable` has no effect if it is refused or rolled back. */
+const omitVariable = ({ pool }: Observation): string => String(pool).replaceAll(' acme', '');
 
 /** Describes each difference that is not allowed. */
 export function findDifferences(comparison: Comparison, target: Target): string[] {
@@ -152,7 +167,10 @@ export function findDifferences(comparison: Comparison, target: Target): string[
   );
   const failsOnlyIfFenced = 'returned' in own.outcome && !('returned' in fenced.outcome);
   const isExcused = (part: string): boolean =>
-    isAllowed && (part === 'outcome' || (part === 'documents' && failsOnlyIfFenced));
+    isAllowed &&
+    (part === 'outcome' ||
+      (part === 'documents' && failsOnlyIfFenced) ||
+      (part === 'pool' && escapes && omitVariable(own) === omitVariable(fenced)));
   return PARTS.filter((part) => !isDeepStrictEqual(own[part], fenced[part]) && !isExcused(part)).map(
     (part) =>
       `${part} of ${JSON.stringify(program)}\n  own:    ${JSON.stringify(own[part])}\n  fenced: ${JSON.stringify(fenced[part])}`,

@@ -2,6 +2,7 @@ import {
   ENGINES,
   installForChild,
   listClients,
+  listJoinedClients,
   useBank,
   VARIANTS,
 } from '../../../integration/fencing/clients/bank.fixture.js';
@@ -36,6 +37,9 @@ describe.each(ENGINES)('on %s, a fenced transaction behaves like the own transac
   // That adapter sends SAVEPOINT as a prepared statement, which MySQL refuses also in its own transactions.
   const lacksSavepoints = (client: string): boolean => engine === 'mysql' && client === 'Prisma and nestjs-cls';
   it.each(clients)('of %s', (client) => expectSame({ client, lacksSavepoints: lacksSavepoints(client) }), TIMEOUT_MS);
+
+  for (const client of listJoinedClients(engine))
+    it(`of ${client}`, () => expectSame({ client, usesInjected: true }), TIMEOUT_MS);
 
   it.each(Object.entries(CONFIGURATIONS))('of %s', (_, configuration) => expectSame(configuration), TIMEOUT_MS);
 

@@ -51,7 +51,12 @@ async function runSteps(run, tx, steps) {
       await runSteps(run, tx, step.try).catch((error) => run.log.push({ caught: describeError(error) }));
     } else if (step.nest) {
       const work = (inner) => runSteps(run, run.injected ?? inner, step.nest).then(() => 'inner result');
-      run.log.push({ nest: await run.db.savepoint(tx, work) });
+      try {
+        run.log.push({ nest: await run.db.savepoint(tx, work) });
+      } catch (error) {
+        run.nestFailedAt ??= run.log.length;
+        throw error;
+      }
     } else {
       run.log.push({ [step]: await STEPS[step](run, tx) });
     }
@@ -104,8 +109,9 @@ export async function observe(side, { start = 'directly', steps }) {
   const rows = await db.readRows();
   const documents = db.describeDocuments?.();
   const pool = await (closed ? db.describeClosedPool() : db.describePool());
-  const text = JSON.stringify({ outcome, log: run.log, closed, rows, documents, pool }, (_, value) =>
-    typeof value === 'bigint' ? `${value}n` : value,
+  const text = JSON.stringify(
+    { outcome, log: run.log, nestFailedAt: run.nestFailedAt, closed, rows, documents, pool },
+    (_, value) => (typeof value === 'bigint' ? `${value}n` : value),
   );
   return JSON.parse(text);
 }

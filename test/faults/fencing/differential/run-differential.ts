@@ -14,7 +14,7 @@ export interface Configuration {
   readonly client: string;
   /** Further options of `LockModule`. */
   readonly moduleOptions?: object;
-  /** The fenced programs use the injected manager of TypeORM or MikroORM instead of `currentTransaction()`. */
+  /** The fenced programs use the injected client instead of `currentTransaction()`. */
   readonly usesInjected?: boolean;
   /** Nested steps join the enclosing transaction of nestjs-cls. */
   readonly lacksSavepoints?: boolean;

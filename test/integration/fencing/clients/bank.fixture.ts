@@ -22,6 +22,14 @@ export function listClients(engine: Engine): string[] {
   );
 }
 
+/** Both forms of `joinTransactions()`, for the accounting test and the differential test. */
+export function listJoinedClients(engine: Engine): string[] {
+  const names = listClients(engine).filter(
+    (name) => name === 'Prisma' || (name === 'Drizzle' && engine === 'postgres'),
+  );
+  return names.map((name) => `${name} with joinTransactions`);
+}
+
 /** Other versions and drivers for the full run, and their folders in `tools/`. */
 export const VARIANTS: Record<Engine, [client: string, folder: string][]> = {
   postgres: [

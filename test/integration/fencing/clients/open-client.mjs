@@ -4,7 +4,7 @@ import * as fencing from 'nestjs-locked/fencing';
 const { currentTransaction } = fencing;
 
 /** Imports a file of `tools/`, whose packages are installed only for the full run. */
-const importTool = (path) => import(new URL(`../../../../tools/${path}`, import.meta.url).href);
+export const importTool = (path) => import(new URL(`../../../../tools/${path}`, import.meta.url).href);
 
 /** Imports a package from a folder of `tools/`, or from the root folder. */
 export async function importFrom(folder, name) {
