@@ -1,6 +1,4 @@
 import { integer, pgTable } from 'drizzle-orm/pg-core';
 
-export { DatabaseModule } from './fencing.js';
-
 export const DRIZZLE = Symbol('drizzle');
 export const accounts = pgTable('accounts', { id: integer().primaryKey(), balance: integer().notNull() });

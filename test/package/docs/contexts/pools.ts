@@ -1,1 +1,0 @@
-export { DatabaseModule } from './fencing.js';

@@ -1,0 +1,1 @@
+export declare function createNamespace(name: string): object;
