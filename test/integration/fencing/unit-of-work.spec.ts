@@ -1,6 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
 import { setImmediate } from 'node:timers/promises';
-import { Controller, type INestApplicationContext } from '@nestjs/common';
+import { Controller, type INestApplicationContext, Module } from '@nestjs/common';
 import { EventEmitter2, EventEmitterModule } from '@nestjs/event-emitter';
 import { NestFactory } from '@nestjs/core';
 import { ClientProxyFactory, EventPattern, Transport } from '@nestjs/microservices';
@@ -17,7 +17,7 @@ import {
 import { bindLocks } from 'nestjs-locked/testing';
 import { currentTransaction, fencedTransaction } from 'nestjs-locked/typeorm';
 import { DataSource, type EntityManager, type EntitySubscriberInterface, EntitySchema } from 'typeorm';
-import type { InternalLease } from '../../../lib/core/lease/internal-lease.js';
+import type { HeldLease } from '../../../lib/core/lease/held-lease.js';
 import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
@@ -37,6 +37,9 @@ const Line = new EntitySchema<{ id: number; deletedAt?: Date | null }>({
   name: 'line',
   columns: { id: { type: 'int', primary: true }, deletedAt: { type: 'timestamp', deleteDate: true, nullable: true } },
 });
+
+@Module({})
+class AppModule {}
 
 const warnings = captureWarnings();
 allowWarnings(/lockOnly acquires its lock inside a transaction/);
@@ -249,6 +252,7 @@ describe.each([true, false])('a transaction of TypeORM with joinRepositories: %s
   it('does not warn about ordinary locks, reads and events', async () => {
     app.get(EventEmitter2).on('awaited', sold as Work);
     const work = async (outer: EntityManager) => {
+      await read();
       await emit(sold);
       await locks.using('c', () => read());
       await locks.using('a', write);
@@ -280,7 +284,7 @@ describe('a callback of afterCommit()', () => {
     class Strict {
       @Locked('strict', { transaction: true, onLost: 'throw' })
       async run(): Promise<void> {
-        const lease = currentLease() as InternalLease;
+        const lease = currentLease() as HeldLease;
         subscribe({ afterTransactionCommit: () => lease.revoke('shutdown') });
         await sell().then(onCommit('commit'));
       }
@@ -333,7 +337,7 @@ describe('a callback of afterCommit()', () => {
       }
     }
     const imports = [LockModule.forRoot({ backend: memory({ singleProcess: true }) })];
-    const root = { module: class App {}, imports, controllers: [Consumer], providers: [provideDataSource()] };
+    const root = { module: AppModule, imports, controllers: [Consumer], providers: [provideDataSource()] };
     const tcp = { transport: Transport.TCP, options: { host: '127.0.0.1', port: (await freePorts(1))[0]! } } as const;
     const server = await NestFactory.createMicroservice(root, { ...tcp, logger: ['error'] });
     const client = ClientProxyFactory.create(tcp);

@@ -201,7 +201,7 @@ describe('afterCommit()', () => {
     it("of an event handler's publisher", async () => {
       await caught(
         bank.debit(() =>
-          setImmediate(runAsSeparateCaller(onCommit('callback')))
+          runAsSeparateCaller(() => setImmediate().then(onCommit('callback')))
             .then(note('end'))
             .then(end),
         ),
