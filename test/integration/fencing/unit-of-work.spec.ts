@@ -19,7 +19,6 @@ import { currentTransaction, fencedTransaction } from 'nestjs-locked/typeorm';
 import { DataSource, type EntityManager, type EntitySubscriberInterface, EntitySchema } from 'typeorm';
 import type { HeldLease } from '../../../lib/core/lease/held-lease.js';
 import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
-import { allowWarnings } from '../../support/allow-warnings.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
 import {
   type Bank,
@@ -42,7 +41,6 @@ const Line = new EntitySchema<{ id: number; deletedAt?: Date | null }>({
 class AppModule {}
 
 const warnings = captureWarnings();
-allowWarnings(/lockOnly acquires its lock inside a transaction/);
 
 let fixture: FencingFixture;
 let dataSource: DataSource;
@@ -230,9 +228,14 @@ describe.each([true, false])('a transaction of TypeORM with joinRepositories: %s
   });
 
   const INNER_LOCK = /\.debit wrote .* taken after BEGIN.*Add the key/;
-  it.each<[string, (round: number) => Promise<unknown>, RegExp]>([
+  it.each<[string, (round: number) => Promise<unknown>, ...RegExp[]]>([
     ['a write under using()', () => bank.debit(() => locks.using('c', write)), INNER_LOCK],
-    ['a write under @Locked', () => bank.debit(() => bank.lockOnly('c', write)), INNER_LOCK],
+    [
+      'a write under @Locked',
+      () => bank.debit(() => bank.lockOnly('c', write)),
+      /lockOnly acquires its lock inside/,
+      INNER_LOCK,
+    ],
     ['a write under once()', (round) => bank.debit(() => locks.once(`c:${round}`, write)), INNER_LOCK],
     [
       "a write on the caller's transaction",
@@ -244,9 +247,9 @@ describe.each([true, false])('a transaction of TypeORM with joinRepositories: %s
       () => bank.debit(() => write().then(() => emit(sold))),
       /\.debit started an event handler.*afterCommit/,
     ],
-  ])('warns once about %s', async (_, call, message) => {
+  ])('warns once about %s', async (_, call, ...messages) => {
     for (const round of [1, 2]) await call(round);
-    expect(warnings).toEqual([expect.stringMatching(message)]);
+    expect(warnings).toEqual(messages.map((message): unknown => expect.stringMatching(message)));
   });
 
   it('does not warn about ordinary locks, reads and events', async () => {

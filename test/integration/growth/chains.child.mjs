@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import pg from 'pg';
 import { DataSource } from 'typeorm';
 import { afterCommit, currentLeases, Locked, LockModule, LockService, Locker, memory } from 'nestjs-locked';
-import { fencedTransaction, fenceTableDdl, pgTransactions } from 'nestjs-locked/fencing';
+import { currentTransaction, fencedTransaction, fenceTableDdl, pgTransactions } from 'nestjs-locked/fencing';
 import { fencedTransaction as typeormTransaction } from 'nestjs-locked/typeorm';
 import { countOperations, measureHeap } from './meter.mjs';
 
@@ -31,7 +31,7 @@ const client = pgTransactions(pool);
 await pool.query(fenceTableDdl('postgres'));
 
 class Outbox {}
-const method = { value: async (work) => await work(), configurable: true, writable: true };
+const method = { value: async (work) => await work(currentTransaction(pool)), configurable: true, writable: true };
 const decorators = [Locked('relay', { transaction: true, reentrant: true })];
 Object.defineProperty(Outbox.prototype, 'run', Reflect.decorate(decorators, Outbox.prototype, 'run', method));
 
