@@ -6,7 +6,7 @@ import { DESCRIPTIONS } from './warnings/descriptions.mjs';
 
 const CATALOGUE = new URL('../lib/core/util/warning-catalogue.ts', import.meta.url);
 const PAGE = new URL('../docs/reference/warnings.md', import.meta.url);
-const MARKS = { notice: '', unsafe: ' **unsafe**', error: ' **unsafe**' };
+const MARKS = { notice: '', unsafe: ' **unsafe**', error: ' **unsafe, strict**' };
 
 const read = (url) => readFileSync(url, 'utf8').replaceAll('\r\n', '\n');
 

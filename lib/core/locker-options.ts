@@ -29,6 +29,11 @@ export interface LockerOptions extends ConfiguredLockOptions, ReportingOptions {
    * unless `NODE_ENV` is `production`.
    */
   readonly checkOrder?: boolean | undefined;
+  /**
+   * Fails with LockUsageError, instead of warning, if a setup or a query is certainly unsafe. `allow` lists the IDs that
+   * stay warnings. Default: `false`.
+   */
+  readonly strict?: boolean | { readonly allow: readonly string[] } | undefined;
   /** Receives warnings about timeouts, lost leases and long holds, for example `console`. Default: no logging. */
   readonly logger?: LockLogger | undefined;
   /**

@@ -67,6 +67,7 @@ import { assertRefreshArguments, prepareRefresh, type RefreshOptions } from './r
 import { Refresher } from './recipes/refresh/refresher.js';
 import { TimerQueue } from './util/timer-queue.js';
 import { systemClock } from './util/clock.js';
+import { StrictMode } from './diagnostics/strict-mode.js';
 
 type Work<L, T> = (lease: L) => T | Promise<T>;
 type Skipping = UsingOptions & { readonly onBusy: 'skip' };
@@ -106,10 +107,11 @@ export class Locker {
     options: LockerOptions = {},
   ) {
     validateLockerOptions(backend, options);
-    const { name = 'default', quota, clock: baseClock = systemClock, checkOrder, ...otherOptions } = options;
+    const { name = 'default', quota, clock: baseClock = systemClock, checkOrder, strict, ...otherOptions } = options;
     const { instance = this.id.slice(0, 8), heartbeat = true, logger, operationTimeout, ...defaults } = otherOptions;
     const clock = new TimerQueue(baseClock);
-    const client = new BackendClient(backend, clock, parseOperationTimeout(operationTimeout));
+    const strictMode = StrictMode.parse(strict);
+    const client = new BackendClient(backend, clock, parseOperationTimeout(operationTimeout), strictMode);
     const reporting = { lockerId: this.id, instance, heartbeat, logger };
     this.#operations = new Operations(client, clock, () => this.#queues.values(), reporting);
     this.name = name;
@@ -127,6 +129,7 @@ export class Locker {
         (checkOrder ?? process.env['NODE_ENV'] !== 'production')
           ? new LockOrderChecker(this.id, backend.name)
           : undefined,
+      strict: strictMode,
       counts: { held: 0, waiting: 0 },
       findWaiters: (storeKeys) => this.#queues.findWaiters(storeKeys),
       maxWaitMs: Infinity,

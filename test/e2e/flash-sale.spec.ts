@@ -12,7 +12,7 @@ describe('flash sale', () => {
       const server = engine === 'sqlite' ? undefined : await startSqlServer(engine);
       const backendArgs = (url = server?.adminUrl) => (url ? ['--lock', url, '--database', url] : []);
       try {
-        const { code, stdout, runs } = await saleInTime(...SMALL_SALE_ARGS, ...backendArgs());
+        const { code, stdout, stderr, runs } = await saleInTime(...SMALL_SALE_ARGS, ...backendArgs());
 
         expect(Object.keys(JSON.parse(stdout) as object)).toEqual(['buyers', 'stock', 'workers', 'runs']);
         const [unlocked, locked] = runs();
@@ -23,6 +23,7 @@ describe('flash sale', () => {
           'mode sold left oversold duplicates refused errors elapsedMs p50Ms p99Ms rps'.split(' '),
         );
         expect(code).toBe(0);
+        expect(stderr).not.toContain('LockWarning');
         expect(await leftoverFiles()).toEqual([]);
       } finally {
         await server?.stop();

@@ -9,6 +9,7 @@ import { getTargetAddress } from './client/target.address.js';
 import type { Ioredis } from './client/redis.connections.js';
 import { type RedisTarget, createClientSource, TARGET_OPTIONS } from './client/redis.target.js';
 import { parseSharedOptions, SHARED_OPTIONS, type SharedOptions } from './client/shared.options.js';
+import { adoptFindings } from '../../core/diagnostics/strict-mode.js';
 
 /** Options of `redis()`. */
 export type RedisLockOptions = RedisTarget &
@@ -71,5 +72,5 @@ export function openRedis(options: RedisLockOptions, ioredis: Ioredis): LockBack
     minReplicas,
     strict,
   });
-  return registerRedisAddresses(backend, [getTargetAddress(options)]);
+  return registerRedisAddresses(adoptFindings(backend, shared.onWarning), [getTargetAddress(options)]);
 }

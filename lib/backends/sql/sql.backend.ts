@@ -14,6 +14,7 @@ import { SqlHold } from './sql.hold.js';
 import { FairnessDelay } from './waiting/fairness-delay.js';
 import { PollSchedules } from './waiting/poll-schedules.js';
 import { withdrawWriterMarker, waitUntilFree, createExclusiveWait } from './waiting/wait-until-free.js';
+import { adoptFindings } from '../../core/diagnostics/strict-mode.js';
 
 /**
  * The engine-independent locking logic of the SQL backends. Each key is one row, and each statement is its own
@@ -40,6 +41,7 @@ export class SqlBackend implements LockBackend {
     this.#connection = new SqlConnection(dialect);
     this.#hasQueue = dialect.hasQueue === true;
     this.name = dialect.name;
+    adoptFindings(this, dialect);
   }
 
   /**

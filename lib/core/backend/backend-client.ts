@@ -17,6 +17,8 @@ import type { MarkStore, ReadMark } from '../contract/marks.js';
 import { LockOptionsError, LockShutdownError } from '../contract/errors.js';
 import { type CallHandlers, BackendCall, toLockError } from './backend-call.js';
 import { isUnsent } from './outage-detector.js';
+import { getFindings, type StrictMode } from '../diagnostics/strict-mode.js';
+import { withTimeout } from '../util/watchdog.js';
 
 interface AcquireHandlers extends CallHandlers<Hold | Busy> {
   /** Called if the request has timed out, and the backend then reports that it had no effect. */
@@ -44,11 +46,13 @@ export class BackendClient {
   /** The timeout of one request, in ms. Lease deadlines never depend on it. */
   readonly timeoutMs: number;
   #closed = false;
+  #remainingChecks: Promise<unknown> | undefined;
 
   constructor(
     readonly backend: LockBackend,
     private readonly clock: TimerQueue,
     operationTimeoutMs?: number,
+    private readonly strict?: StrictMode,
   ) {
     this.timeoutMs = operationTimeoutMs ?? OPERATION_TIMEOUT_MS;
     if (operationTimeoutMs !== undefined) backend.setOperationTimeout?.(operationTimeoutMs);
@@ -61,7 +65,7 @@ export class BackendClient {
    */
   acquire(request: KeyQueueRequest, handlers: AcquireHandlers): void {
     const { key } = request;
-    const reply = this.#send(key, () => this.backend.acquire(request));
+    const reply = this.#send(key, () => this.#checked(() => this.backend.acquire(request)));
     const call = new BackendCall(this.backend.name, 'acquire', key, reply, handlers);
     if (this.backend.hasTimeouts) return;
     const startTimeout = (): void => {
@@ -171,7 +175,7 @@ export class BackendClient {
   /** @throws LockOptionsError if the backend does not support marks */
   readMark(key: string): Promise<ReadMark> {
     const marks = this.#requireMarks(key);
-    return this.#call('marks.read', key, () => marks.read(key));
+    return this.#call('marks.read', key, () => this.#checked(() => marks.read(key)));
   }
 
   replaceMark(key: string, expected: string | undefined, text: string, keepMs?: number): Promise<boolean> {
@@ -184,8 +188,10 @@ export class BackendClient {
     return this.#call('inspect', key, async () => (await this.backend.inspect?.(key)) ?? []);
   }
 
-  ping(namespace: string): Promise<void> {
-    return this.#call('ping', undefined, () => this.backend.ping(namespace));
+  async ping(namespace: string): Promise<void> {
+    await this.#call('ping', undefined, () => this.#checked(() => this.backend.ping(namespace)));
+    const pending = this.strict && getFindings(this.backend).pending;
+    if (pending) await this.#checked(() => (this.#remainingChecks ??= withTimeout(pending, this.timeoutMs)));
   }
 
   async close(): Promise<void> {
@@ -224,6 +230,14 @@ export class BackendClient {
   admitsReaders(key: string, hold: Hold): Promise<boolean> {
     if (!hold.admits) return Promise.resolve(false);
     return this.#call('admits', key, () => hold.admits?.() ?? Promise.resolve(false));
+  }
+
+  /** The request itself may connect and examine the server. The acquire loop abandons a grant that is then refused. */
+  #checked<T>(request: () => Promise<T>): Promise<T> {
+    const { strict, backend } = this;
+    if (!strict) return request();
+    strict.checkFindings(backend);
+    return Promise.resolve(request()).finally(() => strict.checkFindings(backend));
   }
 
   #requireMarks(key: string): MarkStore {

@@ -1,12 +1,18 @@
 import { LockOptionsError } from '../contract/errors.js';
 import { warn } from '../util/warn.js';
 import type { WarningId } from '../util/warning-catalogue.js';
+import { getFindings } from '../diagnostics/strict-mode.js';
 
 export type OnWarning = (id: WarningId, message: string) => void;
 
-/** The user's function gets only the message, because a logger would print further arguments. */
+/** The result has the backend's findings. The user's function gets no ID, because a logger would print it. */
 export function parseOnWarning(option: ((message: string) => void) | undefined): OnWarning {
   if (option !== undefined && typeof option !== 'function')
     throw new LockOptionsError('onWarning', 'must be a function.');
-  return (id, message) => (option ? option(message) : warn(id, message));
+  const onWarning: OnWarning = (id, message) => {
+    getFindings(onWarning).set(id, message);
+    if (option) option(message);
+    else warn(id, message);
+  };
+  return onWarning;
 }

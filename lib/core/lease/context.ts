@@ -6,6 +6,7 @@ import type { LostReason } from '../contract/errors.js';
 import type { OutageDetector } from '../backend/outage-detector.js';
 import type { Caller, WaitingCall } from './caller.js';
 import type { Telemetry } from '../diagnostics/telemetry.js';
+import type { StrictMode } from '../diagnostics/strict-mode.js';
 
 /**
  * Limits on the locks of one Locker, which cap its memory use. A call that exceeds a limit fails with LockQuotaError.
@@ -44,6 +45,7 @@ export interface LockerContext {
   readonly quota: Quota;
   /** `undefined` if `checkOrder` is off, which is the default in production. */
   readonly order: LockOrderChecker | undefined;
+  readonly strict: StrictMode | undefined;
   readonly counts: { held: number; waiting: number };
   /** Returns the calls in the local queues of these keys. */
   findWaiters(storeKeys: ReadonlySet<string>): WaitingCall[];

@@ -21,7 +21,7 @@ interface FenceTable extends Pick<FenceOptions, 'table' | 'schema'> {
   readonly typeorm?: { readonly entityPrefix?: string | undefined };
 }
 
-const ROW_SECURITY_MESSAGE = `Row-level security rejects writes to the fence table. ${ROW_SECURITY_ADVICE}`;
+export const ROW_SECURITY_MESSAGE = `Row-level security rejects writes to the fence table. ${ROW_SECURITY_ADVICE}`;
 
 /** A driver's error, as the adapter of a client has decoded it. */
 export interface ClientError extends DriverError {

@@ -1,7 +1,7 @@
 import { validateFenceOptions, type FenceOptions } from './fence.options.js';
 import { createFenceStatements } from './fence.statements.js';
 import { parseEngineName } from '../../sql-common/engine.js';
-import { type Fence, toFencingTokens } from './to-fencing-tokens.js';
+import { type Fence, getStrictMode, toFencingTokens } from './to-fencing-tokens.js';
 import { type FenceExecutor, createStatementRunner } from './executor.js';
 import { raiseFences } from './raise-fences.js';
 import { createPostgresProbe, isOutsideMysqlTransaction } from './transaction.probe.js';
@@ -37,7 +37,8 @@ export interface GuardOptions extends FenceOptions {
  * @param fence A lease, a lease set, or tokens from `parseFencingToken()`. Multiple keys are checked in a fixed order
  * to avoid deadlocks.
  * @throws StaleTokenError if a newer holder has written, or the tick is already committed. Roll back the transaction.
- * @throws LockUsageError if `fence` is invalid, or the key is fenced by tokens from a different kind of backend
+ * @throws LockUsageError if `fence` is invalid, or the key is fenced by tokens from a different kind of backend. With
+ * `strict`, also instead of the warning.
  * @throws LockLostError if a lease has been lost. No SQL is executed in that case.
  * @throws LockOptionsError if an option is unknown or invalid
  */
@@ -51,9 +52,9 @@ export async function guard(fence: Fence, execute: FenceExecutor, { tick, ...opt
   await raiseFences(fences, statements, run);
   if (first && probed === 'postgres') isOutside = (await run(createPostgresProbe(statements.raise(first)))) === 0;
   if (isOutside) {
-    warnAtCallSite(
-      'fencing-guard-outside-transaction',
-      "guard() ran outside a transaction, so a stale lock holder can still write. Run `execute` on the transaction's client, not on the pool or the root client.",
-    );
+    const message =
+      "guard() ran outside a transaction, so a stale lock holder can still write. Run `execute` on the transaction's client, not on the pool or the root client.";
+    getStrictMode(fence)?.check('fencing-guard-outside-transaction', message);
+    warnAtCallSite('fencing-guard-outside-transaction', message);
   }
 }

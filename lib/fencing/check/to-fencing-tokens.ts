@@ -6,6 +6,8 @@ import { createTickFences } from '../../core/recipes/once/tick-fence.js';
 import type { FencingToken } from './fencing-token.js';
 import { validateBackendKind, parseFencingToken } from './parse-fencing-token.js';
 import { warnAtCallSite } from './warn-at-call-site.js';
+import type { InternalLease } from '../../core/lease/internal-lease.js';
+import type { StrictMode } from '../../core/diagnostics/strict-mode.js';
 
 /** The input of `guard()`: a lease or fencing token, an array of them, or a lease set. */
 export type Fence = FencingToken | LeaseSet | readonly FencingToken[];
@@ -43,6 +45,11 @@ export function toSingleToken(fence: FencingToken): FencingToken {
 export function getDefaultTokenField(fence: FencingToken): string {
   const { storeKey } = Object(fence) as { storeKey?: unknown };
   return !isLease(fence) && isClaimKey(String(storeKey)) ? 'claimFence' : 'fence';
+}
+
+/** Returns the `strict` option of the lease's Locker. A claim or a parsed token is plain data, and has no Locker. */
+export function getStrictMode(fence: Fence): StrictMode | undefined {
+  return (toArray(fence).flatMap(getRepresented).find(isLease) as Partial<InternalLease> | undefined)?.context?.strict;
 }
 
 function toArray(fence: Fence): readonly FencingToken[] {

@@ -40,7 +40,7 @@ export function drizzleTransactions<Client extends WithMethods<'transaction' | '
     reportsReplies: !isPostgresJs($client),
     watch: watchDrizzle,
     findConnection,
-    inspect: (tx) => warnAboutQueryTimeout('Drizzle', findConnection(tx)),
+    inspect: (tx) => warnAboutQueryTimeout('Drizzle', client, findConnection(tx)),
   });
 }
 

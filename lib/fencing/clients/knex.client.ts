@@ -31,7 +31,7 @@ export function knexTransactions<Client extends WithMethods<'transaction' | 'raw
     reportsReplies: true,
     watch: watchKnex,
     findConnection: findKnexConnection,
-    inspect: async (tx) => warnAboutQueryTimeout('Knex', await findKnexConnection(tx)),
+    inspect: async (tx) => warnAboutQueryTimeout('Knex', client, await findKnexConnection(tx)),
   });
 }
 

@@ -4,6 +4,7 @@ import { warn } from '../../core/util/warn.js';
 import { addInterceptor, type Method } from '../../core/util/intercept.js';
 import type { StatementMonitor } from '../transaction/statements/statement.monitor.js';
 import { hasMethods } from '../transaction/client/transaction-client.js';
+import { getFindings } from '../../core/diagnostics/strict-mode.js';
 
 const warnedPools = new WeakSet<object>();
 
@@ -16,14 +17,14 @@ export function isPostgresJs3(pool: unknown): boolean {
   return isPostgresJs(pool) && !('stats' in (pool as object));
 }
 
-export function warnAboutPostgresJs3(pool: object): void {
-  if (!isPostgresJs3(pool) || warnedPools.has(pool)) return;
-  warnedPools.add(pool);
-  warn(
-    'sql-postgres-js-version',
+export function warnAboutPostgresJs3(pool: object, client = pool): void {
+  if (!isPostgresJs3(pool)) return;
+  const message =
     'Version 3 of the package `postgres` is unsafe for fenced transactions: after a server timeout, it sends the remaining ' +
-      'queries outside the transaction. Upgrade it to version 4, or use `pg`.',
-  );
+    'queries outside the transaction. Upgrade it to version 4, or use `pg`.';
+  getFindings(client).set('sql-postgres-js-version', message);
+  if (!warnedPools.has(pool)) warn('sql-postgres-js-version', message);
+  warnedPools.add(pool);
 }
 
 /** Each savepoint has an `sql` object of its own. */

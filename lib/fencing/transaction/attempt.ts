@@ -10,6 +10,7 @@ import { discardSession } from './dialect/discard-session.js';
 import { StatementMonitor } from './statements/statement.monitor.js';
 import { runInTransaction, type TransactionClient } from './client/transaction-client.js';
 import { createEndedError, warnAfterCommit } from './transaction.errors.js';
+import { getStrictMode } from '../check/to-fencing-tokens.js';
 
 interface Outcome<T> {
   readonly result: T;
@@ -72,7 +73,8 @@ export class TransactionAttempt<Tx, T> {
   async #runInside(tx: Tx, restore: readonly string[] | undefined): Promise<Outcome<T>> {
     const { client, adapter } = this.adapted;
     this.#runner?.finish();
-    const monitor = new StatementMonitor(client, this.dialect.engine, adapter.reportsReplies === true);
+    const strict = getStrictMode(this.lease);
+    const monitor = new StatementMonitor(client, this.dialect.engine, adapter.reportsReplies === true, strict);
     const runner = (this.#runner = new CallbackRunner(this.adapted, tx, monitor, this.lease));
     const connection: unknown = restore && (await adapter.findConnection?.(tx as object));
     try {

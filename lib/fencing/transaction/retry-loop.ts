@@ -10,6 +10,7 @@ import type { Dialect } from './dialect/dialects.js';
 import type { FencedTransactionOptions } from './client/transaction-client.js';
 import { getErrorContext, getTimeoutMs, hasTimeLeft, listFences } from './transaction-leases.js';
 import { isClosedConnection, toLostError } from './transaction.errors.js';
+import { getStrictMode } from '../check/to-fencing-tokens.js';
 
 /** Runs the fencing check and `work` in one transaction. Starts again after a conflict, unless `work` has been called. */
 export async function runFenced<Tx, T>(
@@ -27,6 +28,7 @@ export async function runFenced<Tx, T>(
     // The engine is still unknown, but only the errors of MySQL have an SQL state next to their code.
     throw toLockError(error, { engine: decodeError(error).sqlState === undefined ? 'postgres' : 'mysql' });
   });
+  getStrictMode(lease)?.checkFindings(adapted.client.client);
   const table = quoteFenceTable({ engine: dialect.engine, table: options.table });
 
   for (let attempt = 1; ; attempt++) {

@@ -26,6 +26,7 @@ import { returnsPromise } from '../results/declared-result.js';
 import { DEFAULT_BACKEND } from '../metadata/default-backend.js';
 import { getLocker, LockService, getTransactionRunner } from '../service/lock.service.js';
 import { ApplicationTransactionRunner } from '../service/lock.transactions.js';
+import { getProbe } from '../../core/locker-probe.js';
 
 /** Injection token of the GraphQLModule options. */
 const GRAPHQL_OPTIONS = 'GqlModuleOptions';
@@ -132,7 +133,9 @@ function hasFieldInterceptors(graphqlOptions: unknown): boolean {
 
 async function checkMethod(member: LockedMember, locks: unknown, context: MethodContext): Promise<void> {
   const { name, property, method, rule } = member;
-  if (rule.dataSource !== undefined) await getTransactionRunner(locks)?.checkDataSource(rule.dataSource, name);
+  const locker = getLocker(locks, rule.backendName, name);
+  const strict = locker && getProbe(locker).context.strict;
+  if (rule.dataSource !== undefined) await getTransactionRunner(locks)?.checkDataSource(rule.dataSource, name, strict);
   if (rule.decorator === '@UseLock') checkHandler(member, context);
   if (rule.handlesOutages && handlesEvents(method, property, context.prototype.constructor)) {
     const message = `of ${name} is not allowed on an event handler, because the event would be lost. Remove the option.`;

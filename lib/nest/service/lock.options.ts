@@ -19,6 +19,8 @@ export interface StoreOptions extends ConfiguredLockOptions, ReportingOptions {
   readonly quota?: Partial<Quota> | undefined;
   /** Overrides the module's `checkOrder` for this backend. */
   readonly checkOrder?: boolean | undefined;
+  /** Overrides the module's `strict` for this backend. */
+  readonly strict?: boolean | { readonly allow: readonly string[] } | undefined;
   /** Overrides the module's `operationTimeout` for this backend. */
   readonly operationTimeout?: ConfiguredDuration | undefined;
 }
@@ -44,6 +46,11 @@ export interface LockModuleOptions extends ConfiguredLockOptions, ReportingOptio
    * unless `NODE_ENV` is `production`.
    */
   readonly checkOrder?: boolean | undefined;
+  /**
+   * Fails with LockUsageError, instead of warning, if a setup or a query is certainly unsafe. `allow` lists the IDs that
+   * stay warnings. Default: `false`.
+   */
+  readonly strict?: boolean | { readonly allow: readonly string[] } | undefined;
   /**
    * How long one request to a backend may take, including the time to connect, and how long a call retries while the
    * backend is unavailable. From 500 ms to 5 minutes. It does not extend `wait` or `lease`. Default: 2 s.

@@ -27,6 +27,8 @@ import type { LockModuleOptions } from './lock.options.js';
 import { OpenTransactionDetector } from './open-transaction.detector.js';
 import { ScopedProviders } from './scoped-providers.js';
 import { logWarning } from './log-warning.js';
+import { getFindings, type StrictMode } from '../../core/diagnostics/strict-mode.js';
+import { ROW_SECURITY_MESSAGE } from '../../fencing/check/fence.diagnosis.js';
 
 /** Provides the transactions for `@Locked` methods that use the `transaction` option. */
 export interface TransactionRunner {
@@ -45,7 +47,7 @@ export interface TransactionRunner {
   ): Promise<unknown>;
   getTarget(dataSource: string, usedBy: string): Promise<TransactionTarget>;
   /** @throws LockOptionsError if the application has no such data source. The message names the method `usedBy`. */
-  checkDataSource(dataSource: string, usedBy: string): Promise<void>;
+  checkDataSource(dataSource: string, usedBy: string, strict?: StrictMode): Promise<void>;
   /**
    * Warns if the method `usedBy` acquires its lock inside an open transaction, unless the caller already holds that
    * lock.
@@ -61,6 +63,7 @@ export class ApplicationTransactionRunner implements TransactionRunner, OnApplic
   readonly #scopedProviders: ScopedProviders;
   /** The names of the methods that use each data source. */
   readonly #methods = new Map<string, Set<string>>();
+  readonly #strictUses: { source: TransactionSource; strict: StrictMode }[] = [];
 
   /** @throws LockOptionsError if an option is invalid */
   constructor(
@@ -115,8 +118,9 @@ export class ApplicationTransactionRunner implements TransactionRunner, OnApplic
     return (await this.#getSource(dataSource, usedBy)).getTarget();
   }
 
-  async checkDataSource(dataSource: string, usedBy: string): Promise<void> {
-    await this.#getSource(dataSource, usedBy);
+  async checkDataSource(dataSource: string, usedBy: string, strict?: StrictMode): Promise<void> {
+    const source = await this.#getSource(dataSource, usedBy);
+    if (strict) this.#strictUses.push({ source, strict });
     this.#methods.set(dataSource, (this.#methods.get(dataSource) ?? new Set<string>()).add(usedBy));
   }
 
@@ -128,6 +132,10 @@ export class ApplicationTransactionRunner implements TransactionRunner, OnApplic
     );
     // The application's queries may have no timeout, and an unresponsive database must not block the startup.
     await withTimeout(Promise.all(checks), OPERATION_TIMEOUT_MS);
+    for (const { source, strict } of this.#strictUses) {
+      strict.checkFindings(source);
+      strict.checkFindings(source.getTarget().client as object);
+    }
   }
 
   warnIfInTransaction(usedBy: string, isReentrant: () => boolean): void {
@@ -144,7 +152,9 @@ export class ApplicationTransactionRunner implements TransactionRunner, OnApplic
   }
 
   async #checkFenceTable(dataSource: string, usedBy: string): Promise<void> {
-    const problem = await this.#sources.get(dataSource)?.findProblem();
+    const source = await this.#getSource(dataSource, usedBy);
+    const problem = await source.findProblem();
+    if (problem === ROW_SECURITY_MESSAGE) getFindings(source).set('sql-row-level-security', problem);
     if (problem === undefined) return;
     logWarning(`Calls of ${usedBy} will fail on the data source '${dataSource}'. ${problem}`);
   }

@@ -21,6 +21,7 @@ export const LEASE_MS = 2_000;
       useFactory: (config: ConfigService<Environment, true>) => ({
         backend: config.getOrThrow<string>('LOCK_URL'),
         namespace: 'shop',
+        strict: true,
         lease: config.get<string>('LOCK_LEASE') || LEASE_MS,
         instance: config.get<string>('INSTANCE') || undefined,
       }),

@@ -7,6 +7,8 @@ import { Keyv } from 'keyv';
 import { createClient } from 'redis';
 import { redis } from '../../../lib/backends/redis/index.js';
 import { LockModule, type LockModuleOptions, LockService, memory } from '../../../lib/index.js';
+import { getLocker } from '../../../lib/nest/service/lock.service.js';
+import { refusalOf } from '../../support/refusal-of.js';
 import { CachesFixture } from './caches.fixture.js';
 
 const WARNING = expect.stringMatching(/clear\(\).* 127\.0\.0\.1:\d+\/0.*`namespace`/) as unknown;
@@ -50,6 +52,25 @@ describe('CacheModule and LockModule on one Redis server', () => {
   it('warns about a namespace on the Redis store, which CacheModule discards', async () => {
     await start({ stores: [Object.assign(fixture.createStore(), { namespace: 'cache' })] });
     expect(fixture.warnings).toEqual([WARNING]);
+  });
+
+  it('fails the startup and each refresh() with strict, also after another application has warned', async () => {
+    const [id, backend] = ['cache-clear-deletes-locks', fixture.server.url];
+    await start({ stores: [fixture.createStore()] }, { backend, strict: { allow: [id] } });
+    expect(fixture.warnings).toEqual([WARNING]);
+    const cache = app.get<Cache>(CACHE_MANAGER);
+    const strict = await Test.createTestingModule({
+      imports: [LockModule.forRoot({ backend, strict: true })],
+      providers: [{ provide: CACHE_MANAGER, useValue: cache }],
+    }).compile();
+    const locks = strict.get(LockService);
+    try {
+      for (const key of ['a', 'b'])
+        await expect(locks.refresh(cache, key, { fresh: '1m' }, () => 1)).rejects.toMatchObject(refusalOf(id));
+      await expect(strict.init()).rejects.toMatchObject(refusalOf(id));
+    } finally {
+      await getLocker(locks, 'default', 'the test')?.close();
+    }
   });
 
   it('checks every backend of the module', async () => {

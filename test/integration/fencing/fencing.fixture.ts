@@ -101,8 +101,8 @@ export class FencingFixture {
 }
 
 /** Creates a locker with its own memory backend, so it can acquire a key that another locker holds. */
-export function createLocker(): Locker {
-  return new Locker(memory({ singleProcess: true }), { lease: '30s' });
+export function createLocker({ strict = false } = {}): Locker {
+  return new Locker(memory({ singleProcess: true }), { lease: '30s', strict });
 }
 
 /** Returns two leases on one key that both appear to be held, as when a paused holder has been replaced. */

@@ -29,6 +29,7 @@ const OWN_OBJECTS: readonly string[] = [
   'transport onSocketError',
   'undeclared-result *',
   'waiter-list removeAbortListener',
+  'warn *',
 ];
 /** The functions that are assigned to other objects without `intercept.ts`. */
 const WITHOUT_HELPER: readonly string[] = ['sqlite.connection prepare', 'unawaited-join prepareStackTrace'];

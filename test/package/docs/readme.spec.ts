@@ -20,13 +20,13 @@ interface Example {
   readonly createLockModule: () => DynamicModule;
 }
 
-/** Imports the first two code blocks, with the URL of the test's Redis server. snippets.spec.ts checks their types. */
+/** Imports the first two code blocks, with the URL of the test's Redis server and `strict`. snippets.spec.ts checks their types. */
 async function importExample(redisUrl: string): Promise<Example> {
   const [service, module] = (await readPages()).get('README.md') ?? [];
   if (!service || !module) throw new Error('README.md must start with a service and the options of LockModule.');
   const factory = module.code
     .replace(/^LockModule/m, 'export const createLockModule = () => $&')
-    .replace(/'redis:[^']*'/, () => JSON.stringify(redisUrl));
+    .replace(/'redis:[^']*'/, () => `${JSON.stringify(redisUrl)}, strict: true`);
   const { source } = new Assembler([service.page]).assemble({ ...service, code: service.code + factory });
   // The relative imports need a folder as deep as the assembler's, which snippets.spec.ts may delete at any time.
   await mkdir('.tmp/readme', { recursive: true });

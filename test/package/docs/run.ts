@@ -13,8 +13,8 @@ export function canRun({ source, snippet }: Program): boolean {
   return !SERVERS.test(snippet.code) && modules.every((module) => findTypeStub(module) === undefined);
 }
 
-/** Whether a snippet defines Jest tests. Importing it adds them to the importing spec. */
-export const hasTests = ({ snippet }: Program): boolean => /^ *it\(/m.test(snippet.code);
+/** Whether a snippet defines Jest tests or hooks. Importing it adds them to the importing spec. */
+export const hasTests = ({ snippet }: Program): boolean => /^ *(it|afterAll)\(/m.test(snippet.code);
 
 /** Runs a snippet's statements, starts its `AppModule` if it has one, and calls its methods. */
 export async function run(program: Program): Promise<void> {

@@ -1,6 +1,12 @@
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
+import { compileFunction, runInThisContext } from 'node:vm';
+import ts from 'typescript';
+import { warn } from '../../../lib/core/util/warn.js';
+import { logWarning } from '../../../lib/nest/service/log-warning.js';
 import { WARNINGS } from '../../../lib/core/util/warning-catalogue.js';
+import { allowWarnings } from '../../support/allow-warnings.js';
+import { readPages } from './snippet.js';
 
 const page = readFileSync('docs/reference/warnings.md', 'utf8');
 const capture = (pattern: RegExp): string[] => [...page.matchAll(pattern)].map(([, name = '']) => name);
@@ -26,5 +32,20 @@ describe('docs/reference/warnings.md', () => {
       .filter((file) => file.endsWith('.ts') && !file.endsWith('warning-catalogue.ts'))
       .map((file) => readFileSync(`lib/${file}`, 'utf8'));
     expect(ids.filter((id) => !sources.some((source) => source.includes(`'${id}'`)))).toEqual([]);
+  });
+});
+
+it("the testing guide's hook finds the unsafe warnings, including those of the logger", async () => {
+  allowWarnings(/An example/);
+  const snippet = (await readPages()).get('docs/guides/testing.md')?.find(({ code }) => code.includes('.unsafe'));
+  const source = ts.transpile(snippet!.code.replace(/^import .*/, ''), { target: ts.ScriptTarget.ES2022 });
+  let hook!: () => Promise<void>;
+  const load = compileFunction(source, ['runInThisContext', 'expect', 'afterAll']);
+  Reflect.apply(load, undefined, [runInThisContext, expect, (added: typeof hook) => (hook = added)]);
+  warn('sql-no-notifications', 'An example.');
+  warn('redis-eviction', 'An example.');
+  logWarning('An example.', 'module-unlocked-override');
+  await expect(hook()).rejects.toMatchObject({
+    matcherResult: { actual: ['redis-eviction: An example.', 'module-unlocked-override: An example.'] },
   });
 });

@@ -5,6 +5,7 @@ import { acquireOnQuorum } from './quorum.acquire.js';
 import { Quorum } from './quorum.js';
 import type { QuorumNode } from './quorum.node.js';
 import { FairnessDelay } from './fairness-delay.js';
+import { getFindings } from '../../../core/diagnostics/strict-mode.js';
 
 /**
  * Holds each lock on a majority of independent Redis servers; see {@link acquireOnQuorum} for the algorithm. There is
@@ -33,11 +34,14 @@ export class QuorumBackend implements LockBackend {
   }
 
   async abandon(key: string, owner: string): Promise<void> {
-    await this.#runOnAllNodes('cancel the lock request', key, (node) => node.leave(key, owner));
+    const requests = this.#quorum.nodes.map((node) => node.leave(key, owner).then(() => true));
+    await this.#quorum.decide('cancel the lock request', key, requests);
   }
 
   async ping(namespace?: string): Promise<void> {
-    await this.#runOnAllNodes('respond to a ping', undefined, (node) => node.ping(namespace));
+    const pings = this.#quorum.nodes.map((node) => node.ping(namespace).then(() => true));
+    getFindings(this).pending = Promise.allSettled(pings);
+    await this.#quorum.decide('respond to a ping', undefined, pings);
   }
 
   async close(): Promise<void> {
@@ -50,15 +54,5 @@ export class QuorumBackend implements LockBackend {
 
   get #quorum(): Quorum {
     return (this.#openQuorum ??= new Quorum(this.connect(this.#timeoutMs), this.#timeoutMs));
-  }
-
-  async #runOnAllNodes(
-    operation: string,
-    key: string | undefined,
-    run: (node: QuorumNode) => Promise<unknown>,
-  ): Promise<void> {
-    const quorum = this.#quorum;
-    const requests = quorum.nodes.map((node) => run(node).then(() => true));
-    await quorum.decide(operation, key, requests);
   }
 }

@@ -10,6 +10,7 @@ import { getTargetAddress } from '../client/target.address.js';
 import { QuorumBackend } from './quorum.backend.js';
 import { QuorumNode } from './quorum.node.js';
 import type { OnWarning } from '../../../core/backend/backend-warnings.js';
+import { adoptFindings } from '../../../core/diagnostics/strict-mode.js';
 
 /** Options of {@link redisQuorum}. */
 export type RedisQuorumOptions = SharedOptions;
@@ -53,7 +54,8 @@ export function redisQuorum(targets: readonly RedisTarget[], options: RedisQuoru
   const ownsConnections = sources.every(({ userClient }) => userClient === undefined);
   const connect = (timeoutMs: number): QuorumNode[] =>
     sources.map((source, i) => new QuorumNode(i + 1, source, settings, timeoutMs));
-  return registerRedisAddresses(new QuorumBackend(connect, ownsConnections), addresses);
+  const backend = adoptFindings(new QuorumBackend(connect, ownsConnections), settings.onWarning);
+  return registerRedisAddresses(backend, addresses);
 }
 
 /** Reports different targets that have the same address. Earlier releases accept them, so this is only a warning. */

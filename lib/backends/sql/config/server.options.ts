@@ -9,6 +9,7 @@ import type { Mysql2Pool } from '../mysql/mysql.pool.js';
 import { PostgresDialect } from '../postgres/postgres.dialect.js';
 import type { PgPool } from '../postgres/postgres.pool.js';
 import type { OpenPool } from '../pool/server.js';
+import { adoptFindings } from '../../../core/diagnostics/strict-mode.js';
 
 /** `mysql` includes MariaDB. */
 export type ServerEngine = 'postgres' | 'mysql';
@@ -68,15 +69,16 @@ export function createServerDialect(server: Server, options: ServerOwnOptions): 
     // The message omits the value, which may be a URL with a password.
     if (typeof listen !== 'boolean')
       throw new LockOptionsError('listen', 'must be true or false on MySQL and MariaDB.');
-    return new MysqlDialect({ ...settings, openPool: server.openPool, listen });
+    return adoptFindings(new MysqlDialect({ ...settings, openPool: server.openPool, listen }), onWarning);
   }
   const validSchema = schema === undefined ? undefined : validateTableName(schema, 'schema');
-  return new PostgresDialect({
+  const dialect = new PostgresDialect({
     ...settings,
     openPool: server.openPool,
     listen: parseListen(listen),
     schema: validSchema,
   });
+  return adoptFindings(dialect, onWarning);
 }
 
 function parseListen(listen: unknown): string | boolean {

@@ -1,6 +1,7 @@
 import { getNodeRedisAddress, usesRedisDatabase } from '../../backend/redis-address.js';
 import { warn } from '../../util/warn.js';
 import { findStores } from './cache.stores.js';
+import type { LockerContext } from '../../lease/context.js';
 
 /** The public properties of the storage adapter from `@keyv/redis`. */
 interface RedisAdapter {
@@ -16,19 +17,19 @@ const reportedAdapters = new WeakSet<RedisAdapter>();
  * Warns, once per store, if `cache.clear()` would delete the locks of a backend. Without a namespace, `@keyv/redis`
  * also clears the keys that other code has written to its database.
  */
-export function warnIfClearDeletesLocks(cache: unknown, backend: object): void {
+export function warnIfClearDeletesLocks(cache: unknown, { backend, strict }: LockerContext): void {
   for (const { store } of findStores(cache)) {
     const adapter = Object(store) as RedisAdapter;
-    if (adapter.noNamespaceAffectsAll === undefined || adapter.namespace || reportedAdapters.has(adapter)) continue;
+    if (adapter.noNamespaceAffectsAll === undefined || adapter.namespace) continue;
     if (adapter.client?.isPubSubActive === undefined) continue;
     const address = getNodeRedisAddress(adapter.client.options);
     if (!usesRedisDatabase(backend, address)) continue;
-    reportedAdapters.add(adapter);
-    warn(
-      'cache-clear-deletes-locks',
+    const message =
       'Calling clear() on the cache would delete held locks and job records, because the cache has no namespace and ' +
-        `shares the Redis database ${address.server}/${String(address.database)} with the locks. Give the cache a ` +
-        "`namespace`, as in createKeyv(url, { namespace: 'cache' }) from @keyv/redis, or use another database.",
-    );
+      `shares the Redis database ${address.server}/${String(address.database)} with the locks. Give the cache a ` +
+      "`namespace`, as in createKeyv(url, { namespace: 'cache' }) from @keyv/redis, or use another database.";
+    strict?.check('cache-clear-deletes-locks', message);
+    if (!reportedAdapters.has(adapter)) warn('cache-clear-deletes-locks', message);
+    reportedAdapters.add(adapter);
   }
 }

@@ -147,7 +147,7 @@ export class Refresher {
   #getCacheState(cache: RefreshCache): CacheState {
     let state = this.#caches.get(cache);
     if (state) return state;
-    warnIfClearDeletesLocks(cache, this.context.backend);
+    warnIfClearDeletesLocks(cache, this.context);
     state = { cache, stores: findStores(cache), watchdog: new CacheWatchdog(this.context.clock), running: new Map() };
     this.#caches.set(cache, state);
     return state;

@@ -95,7 +95,9 @@ function joinClient(client: object, family: Family, accessors: PropertyDescripto
   const $transaction: Method = async (...args) => {
     // The queries of an array have been checked, and a fenced transaction is no mistake.
     const mayWrite = typeof args[0] === 'function' && getFields(args[1])['timeout'] !== PRISMA_OPTIONS.timeout;
-    const own = enter(findScope(isRelated), () => (mayWrite ? 'write' : 'none'));
+    const scope = findScope<object>(isRelated);
+    const own = enter(scope, () => (mayWrite && !scope ? 'write' : 'none'));
+    if (mayWrite && scope && !own) args[0] = checkQueries(scope, args[0] as Method);
     return await (own ? nestInside(own)(...args) : call(client, '$transaction', args));
   };
   const $extends: Method = (extension) => {
@@ -106,6 +108,17 @@ function joinClient(client: object, family: Family, accessors: PropertyDescripto
   const view = routeQueries(client, route, Object.defineProperties({ $transaction, $extends }, accessors));
   families.set(view, family);
   return view;
+}
+
+/** Checks each query of a separate transaction, which is no mistake if it only reads. */
+function checkQueries({ unit }: FencedScope<object>, work: Method): (tx: object) => unknown {
+  return (tx) => {
+    const route: Route = (build, readAccess) => {
+      checkOutside(unit, readAccess());
+      return build(tx);
+    };
+    return work(routeQueries(tx, route, {}));
+  };
 }
 
 function routeInside({ tx, unit }: FencedScope<object>): Route {

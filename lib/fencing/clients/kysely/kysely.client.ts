@@ -28,7 +28,7 @@ export function kyselyTransactions<Client extends WithMethods<'transaction' | 'e
   const client = asClient<'transaction' | 'executeQuery', Methods<'execute'>>(db, 'a Kysely instance', 'executeQuery');
   if (Object(pool) !== pool) throw new LockOptionsError('transactions', "needs Kysely's pool as the second argument.");
   assertNotJoined(pool);
-  warnAboutPostgresJs3(pool);
+  warnAboutPostgresJs3(pool, client);
   ignoreConnectionErrors(pool);
   const transactions: TransactionClient<TransactionOf<Client>> = {
     client,
@@ -41,7 +41,7 @@ export function kyselyTransactions<Client extends WithMethods<'transaction' | 'e
     reportsReplies: !isPostgresJs(pool),
     watch: watchKysely,
     findConnection: findKyselyConnection,
-    inspect: inspectKysely,
+    inspect: (tx) => inspectKysely(tx, client),
   });
 }
 

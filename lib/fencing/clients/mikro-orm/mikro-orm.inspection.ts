@@ -11,7 +11,7 @@ export function inspectMikroOrm(client: object): void {
   inspected.add(client);
   const options = getFields((client as { config?: Methods<'get', unknown> }).config?.get('driverOptions'));
   // MikroORM 6 takes the options of Knex, and 7 those of pg.
-  warnAboutQueryTimeout('MikroORM', options['connection'] ?? options);
+  warnAboutQueryTimeout('MikroORM', client, options['connection'] ?? options);
   if (!isMikroOrmWithoutListener(client)) return;
   warn(
     'sql-mikro-orm-version',

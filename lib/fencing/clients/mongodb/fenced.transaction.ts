@@ -84,7 +84,7 @@ export async function fencedTransaction<T>(
   const runAttempt = async (session: ClientSession): Promise<T> => {
     void attempt.unit?.settle(false);
     const { unit } = Object.assign(attempt, { unit: new UnitOfWork(lease), session });
-    const runCallback = startRun(session);
+    const runCallback = startRun(session, unit);
     lease.assertHeld();
     try {
       await createFenceCollection(db, collection);

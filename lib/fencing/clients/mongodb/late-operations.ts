@@ -7,10 +7,13 @@ import { warnAtCallSite } from '../../check/warn-at-call-site.js';
 import { addInterceptor } from '../../../core/util/intercept.js';
 import { checkInternals } from '../../transaction/client/internals.js';
 import { createLateQueryError } from '../../transaction/transaction.errors.js';
+import type { UnitOfWork } from '../../transaction/scope/unit-of-work.js';
+import { refuseIfStrict } from '../../transaction/scope/query.checks.js';
 
 /** One run of a transaction's callback. */
 interface Run {
   readonly session: ClientSession;
+  readonly unit: UnitOfWork | undefined;
   hasEnded: boolean;
   hasCommitted: boolean;
 }
@@ -23,9 +26,9 @@ const latestRuns = new WeakMap<ClientSession, Run>();
  *
  * @returns a function that runs the callback. For the tasks that it leaves running, the session ends with this transaction.
  */
-export function startRun(session: ClientSession): <T>(work: () => Promise<T>) => Promise<T> {
+export function startRun(session: ClientSession, unit?: UnitOfWork): <T>(work: () => Promise<T>) => Promise<T> {
   if (!latestRuns.has(session)) refuseLateUse(session);
-  const run: Run = { session, hasEnded: false, hasCommitted: false };
+  const run: Run = { session, unit, hasEnded: false, hasCommitted: false };
   latestRuns.set(session, run);
   return async (work) => {
     const enclosing = (runs.getStore() ?? []).filter(({ hasEnded }) => !hasEnded);
@@ -91,10 +94,10 @@ function refuseLateUse(session: ClientSession): void {
 
 async function commit(session: ClientSession, send: () => unknown): Promise<unknown> {
   if (findRun(session)) {
-    warnAtCallSite(
-      'fencing-early-commit',
-      'commitTransaction() has committed a fenced transaction early, so its writes are neither atomic nor fenced. Remove the call.',
-    );
+    const message =
+      'commitTransaction() has committed a fenced transaction early, so its writes are neither atomic nor fenced. Remove the call.';
+    refuseIfStrict(findRun(session)?.unit, 'fencing-early-commit', message);
+    warnAtCallSite('fencing-early-commit', message);
   }
   const result = await send();
   const run = latestRuns.get(session);

@@ -99,11 +99,10 @@ function createLateRunner(monitor: StatementMonitor, { getConnection }: ViewOpti
     try {
       await turn;
       if (!(await monitor.outcome)) throw createLateQueryError();
-      warnAtCallSite(
-        'fencing-query-after-commit',
-        'A query ran after its fenced transaction had committed, so it is not fenced. Add `await` to every query in the transaction callback.',
-        callSite,
-      );
+      const message =
+        'A query ran after its fenced transaction had committed, so it is not fenced. Add `await` to every query in the transaction callback.';
+      monitor.strict?.check('fencing-query-after-commit', message);
+      warnAtCallSite('fencing-query-after-commit', message, callSite);
       return await runInTransaction(monitor.client, (tx) => (getConnection(tx) as Methods<typeof name>)[name](...args));
     } finally {
       finish();

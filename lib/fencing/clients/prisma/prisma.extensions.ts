@@ -7,6 +7,8 @@
 import { ContextSlot } from '../../../core/util/context-slot.js';
 import { warn } from '../../../core/util/warn.js';
 import { intercept } from '../../../core/util/intercept.js';
+import { clientScopes } from '../../transaction/scope/current-transaction.js';
+import { refuseIfStrict } from '../../transaction/scope/query.checks.js';
 
 interface PrismaInternals {
   /** The object from which all extended clients and their transactions inherit. */
@@ -14,27 +16,31 @@ interface PrismaInternals {
   readonly _extensions?: { isEmpty?(): boolean };
 }
 
+const OWN_TRANSACTION =
+  'A Prisma extension has started its own transaction for a query of another one. This is unsafe: such writes are ' +
+  'neither fenced nor rolled back. For row-level security, register the client without that extension, and call ' +
+  'set_config() on currentTransaction() at the start of the method.';
+
 const isHandlingQuery = new ContextSlot<true>();
 const watchedClients = new WeakSet<object>();
 
 export function watchExtensions({ _originalClient: root, _extensions: extensions }: PrismaInternals): void {
   if (!root || extensions?.isEmpty?.() !== false || watchedClients.has(root)) return;
   watchedClients.add(root);
-  const restoreRequest = intercept(root, '_request', (args, request) => {
+  intercept(root, '_request', (args, request) => {
     const { transaction } = Object(args[0]) as { transaction?: { kind?: unknown } };
     return transaction?.kind === 'itx' ? isHandlingQuery.run(true, request, ...args) : request(...args);
   });
-  const restoreTransaction = intercept(root, '$transaction', (args, begin) => {
-    if (isHandlingQuery.getStore()) {
-      restoreRequest();
-      restoreTransaction();
-      warn(
-        'fencing-prisma-extension',
-        'A Prisma extension has started its own transaction for a query of another one. This is unsafe: such writes are ' +
-          'neither fenced nor rolled back. For row-level security, register the client without that extension, and call ' +
-          'set_config() on currentTransaction() at the start of the method.',
-      );
-    }
-    return begin(...args);
+  let hasWarned = false;
+  intercept(root, '$transaction', (args, begin) => {
+    if (!isHandlingQuery.getStore()) return begin(...args);
+    return (async () => {
+      const scope = clientScopes.find(({ client }) => (client as PrismaInternals)._originalClient === root);
+      if (scope?.unit?.sharesCaller && scope.unit.state !== 'committed')
+        refuseIfStrict(scope.unit, 'fencing-prisma-extension', OWN_TRANSACTION);
+      if (!hasWarned) warn('fencing-prisma-extension', OWN_TRANSACTION);
+      hasWarned = true;
+      return await begin(...args);
+    })();
   });
 }

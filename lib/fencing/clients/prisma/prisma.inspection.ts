@@ -9,7 +9,7 @@ export function inspectPrisma(client: object): void {
   if (inspected.has(client)) return;
   inspected.add(client);
   const { adapter } = getFields(getFields(client)['_engineConfig']);
-  warnAboutQueryTimeout('Prisma', getFields(adapter)['config']);
+  warnAboutQueryTimeout('Prisma', client, getFields(adapter)['config']);
   if (!isPrisma6WithoutEngine(client)) return;
   warn(
     'sql-prisma-engine',

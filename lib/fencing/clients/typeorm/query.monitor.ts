@@ -5,7 +5,7 @@ import { intercept } from '../../../core/util/intercept.js';
 import { PendingWork } from '../../../core/util/pending-work.js';
 import type { SqlEngine } from '../../../sql-common/engine.js';
 import type { SavepointState } from '../../transaction/scope/commit-callbacks.js';
-import { checkQueryInside } from '../../transaction/scope/query.checks.js';
+import { checkQueryInside, refuseIfStrict } from '../../transaction/scope/query.checks.js';
 import type { UnitOfWork } from '../../transaction/scope/unit-of-work.js';
 import { isWrite } from '../../transaction/statements/is-write.js';
 import { commitsImplicitly, controlsTransaction } from '../../transaction/statements/transaction-control.js';
@@ -111,7 +111,9 @@ export class QueryMonitor {
     const isOwnCommit = isEnding && sql === 'COMMIT';
     this.joined?.stack.admit(runner);
     if (!isEnding) this.#assertInTime();
-    if (!isOwnCommit) this.#refuseControl(runner, sql);
+    // A commit subscriber may have caught a refusal.
+    if (isOwnCommit) this.unit?.assertIntact();
+    else this.#refuseControl(runner, sql);
     if (this.#needsOpenTransaction(sql)) this.assertOpen();
     if (this.unit && !this.outcome) checkQueryInside(this.unit, isWrite(sql));
 
@@ -196,11 +198,11 @@ export class QueryMonitor {
     }
     if (commitsImplicitly(sql, this.fencedOn)) {
       if (runner !== this.runner) this.joined?.stack.fail(IMPLICIT_COMMIT);
-      warnAtCallSite(
-        'fencing-early-commit',
+      const message =
         'A statement such as TRUNCATE, CREATE or ALTER has committed a fenced transaction early, so its writes are neither atomic ' +
-          'nor fenced. Move the statement out of the transaction, or use DELETE instead of TRUNCATE.',
-      );
+        'nor fenced. Move the statement out of the transaction, or use DELETE instead of TRUNCATE.';
+      refuseIfStrict(this.unit, 'fencing-early-commit', message);
+      warnAtCallSite('fencing-early-commit', message);
     }
   }
 

@@ -35,7 +35,7 @@ export interface ClientAdapter {
    * @param options `trustsCause` is `false` for an error that the application may have wrapped.
    */
   readonly decodeError: (error: unknown, options?: { trustsCause: boolean }) => ClientError;
-  /** Examines the setup, and warns if it is unsafe. Called in the client's first transaction. */
+  /** Examines the setup, and warns and records a finding if it is unsafe. Called in the client's first transaction. */
   readonly inspect?: ((tx: object, engine: SqlEngine) => void | Promise<void>) | undefined;
   /** Returns the connection behind a transaction on MySQL or MariaDB. The engine may call its `destroy()`. */
   readonly findConnection?: (tx: object) => unknown;

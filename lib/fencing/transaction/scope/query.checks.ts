@@ -1,4 +1,5 @@
-// The mistakes that show in the queries around a fenced transaction. Each causes one warning per method.
+// The mistakes that show in the queries around a fenced transaction. Each causes one warning per method. With `strict`,
+// these functions throw every time instead, which the caller must turn into the query's rejection.
 
 import { getLeaseScope, isInsideReentrantCall, listLeases } from '../../../core/lease/current-lease.js';
 import { recordLoadSource } from '../../../core/recipes/refresh/enclosing-loads.js';
@@ -19,6 +20,8 @@ const HANDLER_READ =
 const AFTER_ROLLBACK =
   'left a task running that wrote although the transaction was rolled back. This is unsafe: the write is stored, and is ' +
   'not fenced. Await every query, use Promise.allSettled() instead of Promise.all(), or start independent work in detached().';
+
+const refusedUnits = new WeakSet<UnitOfWork>();
 
 /** Call this before a query is sent in the transaction. */
 export function checkQueryInside(unit: UnitOfWork, isWrite: boolean): void {
@@ -47,14 +50,29 @@ export function checkQueryOutside(
   if (!unit.isOwner && !listLeases(unit.leases).some(isInsideReentrantCall)) return;
   if (unit.state === 'open' || unit.acceptsQueries())
     reportMistake(unit, unit.isOwner ? id : 'fencing-handler-write', unit.isOwner ? bypass : HANDLER_BYPASS);
-  // Without joining, such a write would not have been part of the transaction anyway.
-  else if (unit.target?.joinRepositories === false) return;
-  else if (unit.state === 'rolled back') reportMistake(unit, 'fencing-write-after-rollback', AFTER_ROLLBACK);
-  else unit.onRolledBack = () => reportMistake(unit, 'fencing-write-after-rollback', AFTER_ROLLBACK);
+  // Without joining, such a write would not have been part of the transaction anyway. After a refusal, it is
+  // the other half of that mistake, as in `Promise.all([debit, credit])`.
+  else if (unit.target?.joinRepositories === false && !refusedUnits.has(unit)) return;
+  else if (unit.hasFailed) reportMistake(unit, 'fencing-write-after-rollback', AFTER_ROLLBACK);
+  // The write is correct if the pending COMMIT succeeds, and it is too late to refuse it otherwise.
+  else unit.onRolledBack = () => warnAboutMethod(unit, 'fencing-write-after-rollback', AFTER_ROLLBACK);
 }
 
 /** @param problem The rest of a sentence whose subject is the method. */
-export function reportMistake({ call: { method } }: UnitOfWork, id: WarningId, problem: string): void {
+export function reportMistake(unit: UnitOfWork, id: WarningId, problem: string): void {
+  refuseIfStrict(unit, id, `${unit.call.method ?? 'A callback of fencedTransaction()'} ${problem}`);
+  warnAboutMethod(unit, id, problem);
+}
+
+/** @throws LockUsageError if the Locker of the transaction refuses the mistake. The transaction then cannot commit. */
+export function refuseIfStrict(unit: UnitOfWork | undefined, id: WarningId, message: string): void {
+  unit?.context?.strict?.check(id, message, (error) => {
+    refusedUnits.add(unit);
+    unit.fail(error);
+  });
+}
+
+function warnAboutMethod({ call: { method } }: UnitOfWork, id: WarningId, problem: string): void {
   if (method === undefined) warnAtCallSite(id, `A callback of fencedTransaction() ${problem}`);
   else warnOnce(id, `${method} ${problem}`);
 }

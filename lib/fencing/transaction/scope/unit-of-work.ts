@@ -100,6 +100,11 @@ export class UnitOfWork {
     return this.state === 'committed' || this.state === 'rolled back';
   }
 
+  /** Whether the transaction has rolled back, or is certain to. */
+  get hasFailed(): boolean {
+    return this.state === 'rolled back' || this.#failures.some(({ savepoints }) => savepoints.length === 0);
+  }
+
   get acceptsParts(): boolean {
     return this.state === 'open' || this.state === 'draining';
   }

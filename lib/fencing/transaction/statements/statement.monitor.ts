@@ -9,6 +9,7 @@ import { hasMethods, type TransactionClient } from '../client/transaction-client
 import { commitsImplicitly, controlsTransaction, getSql } from './transaction-control.js';
 import { createEndedError, createLateQueryError } from '../transaction.errors.js';
 import { markUsed } from '../scope/usage.check.js';
+import type { StrictMode } from '../../../core/diagnostics/strict-mode.js';
 
 /**
  * - `open`: the callback and the open checks run. Nobody may end the transaction.
@@ -43,6 +44,7 @@ export class StatementMonitor {
     readonly client: TransactionClient,
     readonly engine: SqlEngine,
     seesReplies: boolean,
+    readonly strict?: StrictMode,
   ) {
     this.#replies = new ReplyTracker(seesReplies);
     this.outcome = new Promise((resolve) => (this.#resolveOutcome = resolve));

@@ -48,7 +48,9 @@ async function openFenced() {
     const locked = Locked('account', { transaction: true, lease });
     Object.defineProperty(Service.prototype, name, Reflect.decorate([locked], Service.prototype, name, method));
   }
-  const imports = [LockModule.forRoot({ backend: memory(), transactions: db.transactions, ...moduleOptions })];
+  const imports = [
+    LockModule.forRoot({ backend: memory(), strict: true, transactions: db.transactions, ...moduleOptions }),
+  ];
   const root = { module: class App {}, imports, providers: [Service, ...(db.providers ?? [])] };
   const app = await NestFactory.createApplicationContext(root, { logger: false, abortOnError: false });
   return {
@@ -66,6 +68,10 @@ const watchdog = setTimeout(() => {
 process.on('uncaughtExceptionMonitor', () => writeSync(2, `While running ${running}:\n`));
 const unhandled = [];
 process.on('unhandledRejection', (error) => unhandled.push(describeError(error)));
+// The programs use their transaction correctly.
+process.on('warning', (warning) => {
+  if (warning.name === 'LockWarning') throw warning;
+});
 
 /** The programs share a client until one of them closes it, so each also runs on what the earlier ones have left. */
 async function observeAll(comparisons, kind, open) {

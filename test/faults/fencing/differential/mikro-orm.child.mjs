@@ -47,7 +47,7 @@ async function open(forceUndefined) {
   const method = { value: async (work) => await work(), configurable: true, writable: true };
   const decorators = [Locked(`key-${forceUndefined}`, { transaction: true })];
   Object.defineProperty(Service.prototype, 'run', Reflect.decorate(decorators, Service.prototype, 'run', method));
-  const imports = [LockModule.forRoot({ backend: memory(), transactions: mikroOrmTransactions(orm.em) })];
+  const imports = [LockModule.forRoot({ backend: memory(), strict: true, transactions: mikroOrmTransactions(orm.em) })];
   const app = await NestFactory.createApplicationContext(
     { module: class App {}, imports, providers: [Service] },
     { logger: ['error'] },

@@ -43,9 +43,9 @@ describe('the startup checks of the MongoDB backend', () => {
     return server.urlOf({ user, password: PASSWORD });
   }
 
-  /** Starts an application, takes a lock, and stops the application. */
+  /** Starts a strict application, takes a lock, and stops the application. */
   async function boot(backend: string | LockBackend): Promise<string> {
-    const app = await Test.createTestingModule({ imports: [LockModule.forRoot({ backend })] }).compile();
+    const app = await Test.createTestingModule({ imports: [LockModule.forRoot({ backend, strict: true })] }).compile();
     await app.init();
     try {
       return await app.get(LockService).using('key', (lease) => lease.backend);
@@ -55,7 +55,7 @@ describe('the startup checks of the MongoDB backend', () => {
   }
 
   async function expectStartupError(backend: string | LockBackend, message: string): Promise<void> {
-    const starting = Test.createTestingModule({ imports: [LockModule.forRoot({ backend })] }).compile();
+    const starting = Test.createTestingModule({ imports: [LockModule.forRoot({ backend, strict: true })] }).compile();
     const error: unknown = await starting.then(
       (app) => app.close(),
       (caught: unknown) => caught,

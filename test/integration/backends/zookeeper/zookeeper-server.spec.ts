@@ -161,6 +161,12 @@ describe('zookeeper: znodes and sessions on the server', () => {
     await lease.release();
   });
 
+  it('accepts a default server with strict', async () => {
+    const locker = new Locker(fixture.open({ url: fixture.url }), { strict: true });
+    await locker.ping();
+    expect(await locker.using(key, () => 'locked')).toBe('locked');
+  });
+
   it('warns if the server shortens the session timeout, and bases leases on the negotiated value', async () => {
     const warnings: string[] = [];
     const backend = fixture.open({ url: fixture.url, session: '9s', onWarning: (warning) => warnings.push(warning) });

@@ -4,6 +4,7 @@ import { captureWarnings } from '../../../support/capture-warnings.js';
 import { runNode } from '../../../support/processes/run-node.js';
 import { createLocker } from '../fencing.fixture.js';
 import { installForChild, useBank } from './bank.fixture.js';
+import { refusalOf } from '../../../support/refusal-of.js';
 import { importFrom, openClient } from './open-client.mjs';
 
 const bank = useBank('postgres');
@@ -21,6 +22,10 @@ beforeAll(async () => {
 
 describe('the driver `postgres`', () => {
   const UNSAFE = expect.stringMatching(/^NESTJS_LOCKED_SQL Version 3 of the package `postgres` is unsafe.*version 4/);
+  const runStrict = <Tx>(client: fencing.AnyTransactionClient<Tx>) =>
+    createLocker({ strict: true })
+      .using('other', (lease) => fencing.fencedTransaction(client, lease, () => Promise.resolve({ committed: true })))
+      .catch((error: unknown) => error);
 
   it.each([
     ['Kysely and postgres.js 3', [UNSAFE]],
@@ -29,7 +34,9 @@ describe('the driver `postgres`', () => {
     const client = await openClient(name, bank.url, 1);
     const lease = await createLocker().acquire('key');
     await fencing.fencedTransaction(client.transactions, lease, () => client.write(1, 0));
+    const strict = await runStrict(client.transactions);
     await client.close();
+    expect(strict).toMatchObject(expected.length > 0 ? refusalOf('sql-postgres-js-version') : { committed: true });
     expect(await bank.balances()).toEqual([0, 100, 100]);
     expect(warnings).toEqual(expected);
   });
@@ -44,7 +51,9 @@ describe('the driver `postgres`', () => {
     };
     const lease = await createLocker().acquire('key');
     for (let i = 0; i < 2; i++) await fencing.fencedTransaction(client, lease, (tx) => tx.unsafe('SELECT 1'));
+    const strict = await runStrict(client);
     await sql.end();
+    expect(strict).toMatchObject(refusalOf('sql-postgres-js-version'));
     expect(warnings).toEqual([UNSAFE]);
   });
 });

@@ -5,15 +5,26 @@ import { captureWarnings } from '../../../support/capture-warnings.js';
 import { IS_FULL_RUN } from '../../../support/rounds.js';
 import { createLocker } from '../fencing.fixture.js';
 import { installClient, listClients, useBank } from './bank.fixture.js';
+import { refusalOf } from '../../../support/refusal-of.js';
 import { importFrom, openClient } from './open-client.mjs';
 
 const bank = useBank('postgres');
 const warnings = captureWarnings();
 
-async function runTwice(client: fencing.AnyTransactionClient, close?: () => Promise<unknown>): Promise<void> {
+/** @param refusedAs The ID with which a strict Locker then refuses the client. Without one, it must accept it. */
+async function runTwice(
+  client: fencing.AnyTransactionClient,
+  close?: () => Promise<unknown>,
+  refusedAs?: string,
+): Promise<void> {
   const lease = await createLocker().acquire('key');
   try {
     for (let i = 0; i < 2; i++) await fencing.fencedTransaction(client, lease, () => Promise.resolve());
+    const strict = fencing.fencedTransaction(client, await createLocker({ strict: true }).acquire('other'), () =>
+      Promise.resolve(),
+    );
+    if (refusedAs) await expect(strict).rejects.toMatchObject(refusalOf(refusedAs));
+    else await strict;
   } finally {
     await close?.();
   }
@@ -40,7 +51,7 @@ describe("pg's query_timeout", () => {
   ])('with %s causes one warning: %s', async (name, warns) => {
     pg.defaults.query_timeout = 20_000;
     const client = await openClient(name, bank.url, 1);
-    await runTwice(client.transactions, client.close);
+    await runTwice(client.transactions, client.close, warns ? 'sql-query-timeout' : undefined);
     expect(warnings).toEqual(warns ? [warningFor(name)] : []);
   });
 
@@ -48,14 +59,14 @@ describe("pg's query_timeout", () => {
     const { MikroORM } = await import('@mikro-orm/postgresql');
     const driverOptions = { connection: { query_timeout: 20_000 } };
     const orm = await MikroORM.init({ clientUrl: bank.url, driverOptions, discovery: { warnWhenNoEntities: false } });
-    await runTwice(fencing.mikroOrmTransactions(orm.em), () => orm.close());
+    await runTwice(fencing.mikroOrmTransactions(orm.em), () => orm.close(), 'sql-query-timeout');
     expect(warnings).toEqual([warningFor('MikroORM')]);
   });
 
   if (IS_FULL_RUN) {
     it('causes a warning with Prisma', async () => {
       const client = await openClient('Prisma', `${bank.url}?query_timeout=20000`, 1);
-      await runTwice(client.transactions, client.close);
+      await runTwice(client.transactions, client.close, 'sql-query-timeout');
       expect(warnings).toEqual([warningFor('Prisma')]);
     });
   }
@@ -128,7 +139,7 @@ if (IS_FULL_RUN) {
     const { Kysely, PostgresDialect } = (await importFrom('clients', 'kysely-unsafe')) as typeof kysely;
     const pool = new pg.Pool({ connectionString: bank.url });
     const db = new Kysely({ dialect: new PostgresDialect({ pool }) });
-    await runTwice(fencing.kyselyTransactions(db, pool), () => pool.end());
+    await runTwice(fencing.kyselyTransactions(db, pool), () => pool.end(), 'sql-kysely-version');
     expect(warnings).toEqual([expect.stringMatching(/^NESTJS_LOCKED_SQL This version of Kysely is unsafe.*0\.29\.10/)]);
   }, 600_000);
 }

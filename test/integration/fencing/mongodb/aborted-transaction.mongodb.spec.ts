@@ -4,6 +4,7 @@ import { fencedTransaction } from '../../../../lib/fencing/clients/mongodb/fence
 import { captureWarnings } from '../../../support/capture-warnings.js';
 import { MongodbReplicaSet } from '../../../support/servers/mongodb-replica-set.js';
 import { Gate } from '../../nest/gate.js';
+import { refusalOf } from '../../../support/refusal-of.js';
 import { type Stock, useFencing } from './fencing.fixture.js';
 
 const CANNOT_COMMIT = { code: 'LOCK_USAGE', message: expect.stringContaining('cannot commit') };
@@ -14,8 +15,8 @@ describe.each(['the driver', 'Mongoose'])('a callback that ends its transaction,
   let stock: Collection<Stock>;
   const sell = (session: ClientSession) => stock.updateOne({ _id: 'lamp' }, { $inc: { remaining: -1 } }, { session });
 
-  async function run(work: (session: ClientSession) => Promise<unknown>): Promise<unknown> {
-    const lease = await fixture.createLocker().acquire('sku:lamp');
+  async function run(work: (session: ClientSession) => Promise<unknown>, strict = false): Promise<unknown> {
+    const lease = await fixture.createLocker({ strict }).acquire('sku:lamp');
     stock = fixture.stock;
     if (name === 'the driver') return await fencedTransaction(fixture.db, lease, work);
     const connection = await fixture.connectMongoose().asPromise();
@@ -51,6 +52,12 @@ describe.each(['the driver', 'Mongoose'])('a callback that ends its transaction,
     // Both clients share the call site, for which there is one warning.
     if (name === 'the driver')
       expect(warnings).toEqual([expect.stringContaining('committed a fenced transaction early')]);
+  });
+
+  it('refuses commitTransaction() with strict, and rolls back although the error is caught', async () => {
+    const committing = run((session) => sell(session).then(() => session.commitTransaction().catch(String)), true);
+    await expect(committing).rejects.toMatchObject(refusalOf('fencing-early-commit'));
+    expect(await fixture.remaining()).toBe(10);
   });
 
   it('refuses an operation that follows the abort, before the session has ended', async () => {

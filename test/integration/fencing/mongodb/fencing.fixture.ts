@@ -17,8 +17,8 @@ export function useFencing(start: () => Promise<Server>) {
   let client: MongoClient;
   const cleanups: (() => Promise<unknown>)[] = [];
 
-  const createLocker = (): Locker => {
-    const locker = new Locker(memory({ singleProcess: true }));
+  const createLocker = ({ strict = false } = {}): Locker => {
+    const locker = new Locker(memory({ singleProcess: true }), { strict });
     cleanups.push(() => locker.close({ drain: 0 }));
     return locker;
   };

@@ -1,0 +1,57 @@
+// A backend or a database client is examined only once, but may serve several Lockers. Its problems are therefore recorded
+// as findings, and each Locker decides at every use whether to refuse them.
+
+import { inspect } from 'node:util';
+import { LockOptionsError, LockUsageError } from '../contract/errors.js';
+import { assertKnownOptions } from '../contract/option-checks.js';
+import { type WarningId, WARNINGS } from '../util/warning-catalogue.js';
+
+/** Messages by ID. `pending` is set if checks can still run after `ping()` has returned. */
+type Findings = Map<WarningId, string> & { pending?: Promise<unknown> };
+
+const findings = new WeakMap<object, Findings>();
+
+export function getFindings(subject: object): Findings {
+  const found = findings.get(subject) ?? new Map<WarningId, string>();
+  findings.set(subject, found);
+  return found;
+}
+
+/** Makes the findings of a part, including later ones, those of the whole. */
+export function adoptFindings<T extends object>(whole: T, part: object): T {
+  findings.set(whole, getFindings(part));
+  return whole;
+}
+
+/** The `strict` option of one Locker. */
+export class StrictMode {
+  private constructor(private readonly allowed: ReadonlySet<unknown>) {}
+
+  /** Returns `undefined` if the option is off. */
+  static parse(option: unknown = false): StrictMode | undefined {
+    if (typeof option === 'boolean') return option ? new StrictMode(new Set()) : undefined;
+    const { allow } = Object(option) as { allow?: unknown };
+    if (!Array.isArray(allow)) throw new LockOptionsError('strict', 'must be true, false or { allow: [id] }.');
+    assertKnownOptions(option, ['allow'], 'strict');
+    const index = allow.findIndex((id) => typeof id !== 'string' || !Object.hasOwn(WARNINGS, id));
+    if (index < 0) return new StrictMode(new Set(allow));
+    throw new LockOptionsError(
+      'strict.allow',
+      `has the unknown ID ${inspect(allow[index])}. Use the \`id\` of a warning.`,
+    );
+  }
+
+  /** @throws LockUsageError unless the problem stays a warning */
+  check(id: WarningId, message: string, onRefusal?: (error: Error) => void): void {
+    if (WARNINGS[id] !== 'error' || this.allowed.has(id)) return;
+    const error = new LockUsageError(
+      `The option \`strict\` refuses the following: ${message} To accept the risk, add '${id}' to \`strict.allow\`.`,
+    );
+    onRefusal?.(error);
+    throw error;
+  }
+
+  checkFindings(subject: object): void {
+    for (const [id, message] of findings.get(subject) ?? []) this.check(id, message);
+  }
+}
