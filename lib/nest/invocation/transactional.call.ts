@@ -36,7 +36,8 @@ export class TransactionalCall {
         const { callbacks, fenced } = UnitOfWork.current() as UnitOfWork;
         callbacks.isDeferred = true;
         // Shutdown waits for the callbacks. It does not track a reentrant call, but only the holder of its lease.
-        const [first] = fenced;
+        // The call of a job that was revoked during BEGIN has already finished, and would never end its extension.
+        const first = fenced.find(({ isLive }) => isLive);
         const call = (first?.isReentrant ? findHolder(first) : first)?.call;
         call?.extend();
         this.#attempts.push({ callbacks, call });

@@ -124,6 +124,15 @@ describe.each([true, false])('a transaction of TypeORM with joinRepositories: %s
     expect([await sold(), log, warnings]).toEqual([0, [3], []]);
   });
 
+  it.each<[string, () => Promise<unknown>]>([
+    ['a joined call', () => bank.credit(write)],
+    ['a save()', () => manager().save(Line, { id: 1 })],
+  ])('rejects %s that ROLLBACK has waited for, so that its caller stores nothing more', async (_, start) => {
+    let branch!: Promise<unknown>;
+    await caught(bank.transfer(() => Promise.all([(branch = start().then(write)), decline()])));
+    expect([await caught(branch), await sold(), warnings]).toMatchObject([{ cause: DECLINED }, 0, []]);
+  });
+
   it('stops waiting after one lease length, and refuses the queries and inner calls that follow', async () => {
     const gate = new Gate();
     subscribe({ afterTransactionRollback: () => gate.open() });
@@ -138,8 +147,7 @@ describe.each([true, false])('a transaction of TypeORM with joinRepositories: %s
     };
     const late = { message: expect.stringMatching(/still running 2000 ms/) };
     await expect(bank.shortLease(() => void (inner = caught(bank.credit(endless))))).rejects.toMatchObject(late);
-    await inner;
-    expect([await sold(), log]).toMatchObject([0, [late, late]]);
+    expect([await inner, await sold(), log]).toMatchObject([late, 0, [late, late]]);
   });
 
   it('forgets the failure and the callbacks of a savepoint that has rolled back', async () => {
@@ -216,6 +224,17 @@ describe.each([true, false])('a transaction of TypeORM with joinRepositories: %s
       gate.open();
       await caught(call);
       expect([log, await waiting, await refresh(decline), warnings]).toEqual([[1], 0, 0, []]);
+    });
+
+    it('shares the error of a loader whose own transaction has rolled back', async () => {
+      const load = () =>
+        bank.debit(() =>
+          write()
+            .then(() => log.push('load'))
+            .then(decline),
+        );
+      const results = await Promise.all([caught(refresh(load)), caught(refresh(load))]);
+      expect([results, log]).toEqual([[DECLINED, DECLINED], ['load']]);
     });
 
     it.each<[string, Work]>([
@@ -353,6 +372,26 @@ describe('a callback of afterCommit()', () => {
       await client.close();
       await server.close();
     }
+  });
+});
+
+describe('a shutdown with a long drain', () => {
+  useApp(true, { shutdown: { drain: '1h' } });
+
+  it('does not wait for an ended job that was revoked during BEGIN', async () => {
+    const [begin, rollback] = [new Gate(), new Gate()];
+    subscribe({
+      afterQuery: async ({ query }) => {
+        if (!query.includes('nestjs_locked_fences')) return;
+        (currentLease() as HeldLease).revokeGracefully('stuck');
+        await begin.pass();
+      },
+      afterTransactionRollback: () => rollback.open(),
+    });
+    await caught(bank.job(() => sell()));
+    begin.open();
+    await rollback.opened;
+    await expect(app.close()).resolves.toBeUndefined();
   });
 });
 

@@ -2,6 +2,8 @@ import { ContextSlot } from '../../util/context-slot.js';
 
 interface Transaction {
   readonly state: string;
+  /** The loads that began the transaction. They know its outcome, so their results can be shared. */
+  readonly outerLoads: readonly LoadMarker[] | undefined;
 }
 
 /** Stands for a load in async contexts, which may outlive it and must not keep its value alive. */
@@ -16,5 +18,6 @@ export const enclosingLoads = new ContextSlot<readonly LoadMarker[]>();
 
 /** Records that the calling code can see the uncommitted writes of a transaction. */
 export function recordLoadSource(transaction: Transaction): void {
-  for (const load of enclosingLoads.getStore() ?? []) if (load.isRunning) load.sources.add(transaction);
+  for (const load of enclosingLoads.getStore() ?? [])
+    if (load.isRunning && !transaction.outerLoads?.includes(load)) load.sources.add(transaction);
 }

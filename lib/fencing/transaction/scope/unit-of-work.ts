@@ -15,6 +15,7 @@ import { getInheritedScopes, getLeaseScope, type LeaseScope } from '../../../cor
 import type { InternalLease } from '../../../core/lease/internal-lease.js';
 import { getRepresented, type LeaseSet } from '../../../core/lease/lease-set.js';
 import type { Lease } from '../../../core/lease/lease.js';
+import { enclosingLoads } from '../../../core/recipes/refresh/enclosing-loads.js';
 import { ContextSlot } from '../../../core/util/context-slot.js';
 import { getCaller, runAsCaller } from '../../../core/util/current-caller.js';
 import { PendingWork } from '../../../core/util/pending-work.js';
@@ -50,6 +51,7 @@ export class UnitOfWork {
   readonly context: LockerContext | undefined;
   readonly callbacks: CommitCallbacks;
   readonly pending = new PendingWork();
+  readonly outerLoads = enclosingLoads.getStore();
   hasWritten = false;
   /** Lists the savepoints around the calling code, if the client shows them. */
   listSavepoints: (() => readonly SavepointState[]) | undefined;
@@ -175,7 +177,7 @@ export class UnitOfWork {
   async join<T>(kind: 'method' | 'transaction' | 'operation', name: string, work: () => T): Promise<Awaited<T>> {
     // The transaction may have failed, or stopped waiting, while a method was queued.
     if (kind !== 'operation') this.assertIntact();
-    if (!this.acceptsParts) throw this.#createTimeoutError();
+    this.#assertAcceptsParts();
     const call = kind === 'method' ? { method: name, leases: getLeaseScope() } : undefined;
     const part: Part = { unit: this, call, isRunning: true };
     const enclosing = parts.getStore()?.filter(({ isRunning }) => isRunning) ?? [];
@@ -188,6 +190,9 @@ export class UnitOfWork {
         throw new LockUsageError(
           `A nested transaction rolled back while ${name} was still running. Await that call first.`,
         );
+      // If the part succeeded, its caller would continue after the rollback, and store the rest of its work.
+      this.#assertAcceptsParts();
+      if (this.state === 'draining' && !this.#isInPart()) this.assertIntact();
       return result;
     } catch (cause) {
       const isAwaited = this.state === 'open' || this.#isInPart();
@@ -221,6 +226,10 @@ export class UnitOfWork {
     this.fenced = [];
     this.#failures = [];
     return this.callbacks.settle(hasCommitted);
+  }
+
+  #assertAcceptsParts(): void {
+    if (!this.acceptsParts) throw this.#createTimeoutError();
   }
 
   #isInPart(): boolean {
