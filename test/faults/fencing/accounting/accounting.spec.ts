@@ -3,6 +3,7 @@ import {
   ENGINES,
   installForChild,
   listClients,
+  listJoinedClients,
   useBank,
   VARIANTS,
 } from '../../../integration/fencing/clients/bank.fixture.js';
@@ -16,16 +17,19 @@ describe.each(ENGINES)('fenced transactions on %s', (engine) => {
     if (engine === 'postgres') await bank.query(`ALTER ROLE ${new URL(bank.url).username} SET deadlock_timeout = 50`);
   });
 
-  describe.each([...listClients(engine), 'TypeORM', 'TypeORM with joinRepositories', 'a custom client'])(
-    'with %s',
-    (client) => {
-      it.each(SEEDS)(
-        'account for every call of seed %i',
-        (seed) => expectRulesToHold({ client, url: bank.url, adminUrl: bank.adminUrl, seed }),
-        TIMEOUT_MS,
-      );
-    },
-  );
+  describe.each([
+    ...listClients(engine),
+    ...listJoinedClients(engine),
+    'TypeORM',
+    'TypeORM with joinRepositories',
+    'a custom client',
+  ])('with %s', (client) => {
+    it.each(SEEDS)(
+      'account for every call of seed %i',
+      (seed) => expectRulesToHold({ client, url: bank.url, adminUrl: bank.adminUrl, seed }),
+      TIMEOUT_MS,
+    );
+  });
 
   if (IS_FULL_RUN) {
     describe.each(VARIANTS[engine])('with %s', (client, folder) => {

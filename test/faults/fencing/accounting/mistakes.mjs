@@ -64,6 +64,8 @@ const MISTAKES = {
   },
   'a savepoint that outlives it': {
     needs: 'savepoint',
+    // Such a call keeps its connection for a whole lease length.
+    method: (db) => (db.waitsForNested ? 'shortLease' : undefined),
     async make(call, db) {
       const [entered, resumed] = [createSignal(), createSignal()];
       const inSavepoint = async (tx) => {
@@ -90,7 +92,7 @@ const MISTAKES = {
     },
   },
   'a savepoint beside other work': {
-    needs: 'joinRepositories',
+    needs: 'injected',
     weight: 12,
     async make(call, db) {
       const nest = (isUndone) =>
@@ -123,7 +125,7 @@ const MISTAKES = {
   },
   'an idle transaction': {
     weight: 1,
-    method: 'shortLease',
+    method: () => 'shortLease',
     async make(call) {
       await sleep(SHORT_LEASE_MS + 300);
       await attempt(call, () => call.write());
@@ -131,7 +133,7 @@ const MISTAKES = {
   },
   'a lost lease': {
     weight: 1,
-    method: 'shortHold',
+    method: () => 'shortHold',
     async make() {
       const { signal } = currentLease();
       if (!signal.aborted) await once(signal, 'abort');
@@ -180,5 +182,10 @@ const MISTAKES = {
 export function listMistakes(db) {
   return Object.entries(MISTAKES)
     .filter(([, { needs }]) => needs === undefined || needs in db)
-    .map(([name, { weight = 4, method, make }]) => ({ name, weight, method, make: (call) => make(call, db) }));
+    .map(([name, { weight = 4, method, make }]) => ({
+      name,
+      weight,
+      method: method?.(db),
+      make: (call) => make(call, db),
+    }));
 }
