@@ -20,6 +20,7 @@ import { redisUnequal } from './redis/contended/unequal.bench.js';
 import { redisWaiters } from './redis/contended/waiters.bench.js';
 import { sqlContended } from './sql/contended/throughput.bench.js';
 import { sqlCpu } from './sql/cpu/cpu.bench.js';
+import { joinedCpu } from './sql/cpu/joined.bench.js';
 import { sqlFence } from './sql/uncontended/fence.bench.js';
 import { fenceRoundTrips } from './sql/fenced/added-trips.bench.js';
 import { sqlSale } from './sql/fenced/sale.bench.js';
@@ -68,6 +69,7 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   'mariadb-sale': sqlSale('mariadb'),
   'postgres-cpu': sqlCpu('postgres'),
   'mariadb-cpu': sqlCpu('mariadb'),
+  'postgres-joined': joinedCpu,
   'redis-permits': redisPermits,
   permits: permitsUnderFaults,
   ...loadBenchmarks(),
