@@ -114,6 +114,7 @@ const EXTRA_STAGES = {
     within('test/faults/fencing/differential/differential.spec.ts'),
     ONLY_PRISMA,
   ],
+  clients: [within('*.tools.spec.ts'), except(PRISMA, 'prisma[^/]*[.]tools[.]')],
   mongodb: [within('*.mongodb.spec.ts'), '--maxWorkers=1'],
   mysql: [within('mysql-8.spec.ts')],
   cassandra: [within('*.cassandra.spec.ts'), '--maxWorkers=1'],

@@ -79,7 +79,8 @@ export class TransactionalCall {
         if (unit.acceptsParts) for (const lease of unit.fenced) lease.assertHeld();
         obstacle = this.#findObstacle(unit, target, locker, keys);
         if (obstacle === undefined) {
-          unit.assertIntact();
+          // During the rollback, this may be the second half of what another joined method has begun.
+          if (unit.hasJoinedMethod) unit.assertIntact();
           if (unit.acceptsParts) return await lock((held) => unit.join('method', name, () => body(held)));
         }
       }

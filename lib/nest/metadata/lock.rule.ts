@@ -55,7 +55,8 @@ export interface TransactionOption {
    *
    * Only queries on the transaction's client are part of the transaction. Get it with `currentTransaction(client)` from
    * 'nestjs-locked/fencing', or for TypeORM with `currentTransaction()` from 'nestjs-locked/typeorm'. An injected client
-   * or repository uses a different connection, unless LockModule has `joinRepositories: true` for TypeORM.
+   * or repository uses a different connection, unless LockModule has `joinRepositories: true` for TypeORM, or the
+   * client comes from `joinTransactions()`.
    *
    * The method joins its caller's transaction if that has fenced all its keys. If it then throws, the transaction rolls
    * back even if the error is caught. Publish events with `afterCommit()`.

@@ -110,6 +110,22 @@ describe.each([true, false])('a transaction of TypeORM with joinRepositories: %s
     expect([await sold(), log]).toEqual([1, ['commit']]);
   });
 
+  it.each([
+    ['gives a method its own transaction', 'none has joined', decline, 1],
+    ['refuses a method', 'another has joined', () => bank.debit(decline), 0],
+  ])('%s during ROLLBACK if %s', async (_result, _condition, fail, expected) => {
+    const gate = new Gate();
+    subscribe({ beforeTransactionRollback: () => gate.pass() });
+    let late: Promise<unknown> | undefined;
+    const call = bank.transfer(() => {
+      late = gate.entered.then(() => Promise.all([caught(bank.credit(write)), gate.open()]));
+      return fail();
+    });
+    await expect(call).rejects.toBe(DECLINED);
+    await late;
+    expect(await sold()).toBe(expected);
+  });
+
   it('delays ROLLBACK for a slower joined call', async () => {
     const slow = async () =>
       log.push(

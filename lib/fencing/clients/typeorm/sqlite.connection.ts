@@ -1,12 +1,12 @@
 import type { DataSource, DataSourceOptions } from 'typeorm';
 import { LockUsageError } from '../../../core/contract/errors.js';
+import { intercept } from '../../../core/util/intercept.js';
 import { saveActiveRecord } from './sqlite.active-record.js';
 
 /** The subset of the better-sqlite3 `Database` API that this module uses. */
 interface SqliteHandle {
   readonly inTransaction: boolean;
   exec(sql: string): unknown;
-  prepare(sql: string): SqliteStatement;
   pragma(text: string): unknown;
 }
 
@@ -102,11 +102,11 @@ async function getDatabaseFile(appDataSource: DataSource): Promise<string> {
  */
 function interceptBegin(connection: SqliteConnection): void {
   const { handle } = connection;
-  const prepare = handle.prepare.bind(handle);
-  handle.prepare = (sql) => {
-    if (/^BEGIN\b/i.test(sql)) return createFakeStatement(() => assertCanBegin(connection));
-    return /^ROLLBACK$/i.test(sql) && !handle.inTransaction ? createFakeStatement(() => undefined) : prepare(sql);
-  };
+  intercept(handle, 'prepare', ([sql], prepare) => {
+    if (/^BEGIN\b/i.test(String(sql))) return createFakeStatement(() => assertCanBegin(connection));
+    const isIdleRollback = /^ROLLBACK$/i.test(String(sql)) && !handle.inTransaction;
+    return isIdleRollback ? createFakeStatement(() => undefined) : prepare(sql);
+  });
 }
 
 function assertCanBegin({ canBegin }: SqliteConnection): void {

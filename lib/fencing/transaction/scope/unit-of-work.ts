@@ -53,6 +53,7 @@ export class UnitOfWork {
   readonly pending = new PendingWork();
   readonly outerLoads = enclosingLoads.getStore();
   hasWritten = false;
+  hasJoinedMethod = false;
   /** Lists the savepoints around the calling code, if the client shows them. */
   listSavepoints: (() => readonly SavepointState[]) | undefined;
   onRolledBack: (() => void) | undefined;
@@ -179,6 +180,7 @@ export class UnitOfWork {
     if (kind !== 'operation') this.assertIntact();
     this.#assertAcceptsParts();
     const call = kind === 'method' ? { method: name, leases: getLeaseScope() } : undefined;
+    if (call) this.hasJoinedMethod = true;
     const part: Part = { unit: this, call, isRunning: true };
     const enclosing = parts.getStore()?.filter(({ isRunning }) => isRunning) ?? [];
     const atStart = this.listSavepoints?.() ?? [];
