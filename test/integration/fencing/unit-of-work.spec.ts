@@ -118,7 +118,8 @@ describe.each([true, false])('a transaction of TypeORM with joinRepositories: %s
     subscribe({ beforeTransactionRollback: () => gate.pass() });
     let late: Promise<unknown> | undefined;
     const call = bank.transfer(() => {
-      late = gate.entered.then(() => Promise.all([caught(bank.credit(write)), gate.open()]));
+      late = gate.entered.then(() => caught(bank.credit(write)));
+      void gate.entered.then(() => gate.open());
       return fail();
     });
     await expect(call).rejects.toBe(DECLINED);
