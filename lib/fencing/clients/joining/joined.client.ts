@@ -13,6 +13,8 @@ const BYPASS =
   'wrote on a connection or transaction from outside its fenced transaction. This is unsafe: the write is neither fenced ' +
   'nor rolled back. Use the injected client. If it is intended, wrap it in detached().';
 
+const VIEW = Symbol('view');
+
 /** What a query does with tables. */
 export type Access = 'write' | 'read' | 'none';
 
@@ -23,9 +25,18 @@ export interface FencedScope<Tx> {
   readonly unit: UnitOfWork;
 }
 
+/**
+ * Returns the {@link overlay} behind a provider, or else the provider. NestJS injects a Proxy if the application is
+ * traced, and a copy if the constructor uses `forwardRef()`.
+ */
+export function getView(provider: unknown): object {
+  return (provider as { [VIEW]?: object } | undefined)?.[VIEW] ?? (provider as object);
+}
+
 /** Returns the innermost fenced transaction on a matching client, even if it has ended or belongs to another caller. */
 export function findScope<Tx>(matches: (client: object) => boolean): FencedScope<Tx> | undefined {
-  return clientScopes.find(({ client, unit }) => unit !== undefined && matches(client)) as FencedScope<Tx> | undefined;
+  const scope = clientScopes.find(({ client, unit }) => unit !== undefined && matches(getView(client)));
+  return scope as FencedScope<Tx> | undefined;
 }
 
 export function getAccess(sql: string): Access {
@@ -53,10 +64,14 @@ export function overlay<T extends object>(target: T, members: object, addMember?
     if (addMember && typeof name === 'string' && !Object.hasOwn(members, name)) addMember(name);
     return Object.hasOwn(members, name) ? members : target;
   };
-  return new Proxy(target, {
-    get: (_, name, view) => Reflect.get(getOwner(name), name, view) as unknown,
+  const result: T = new Proxy(target, {
+    get: (_, name, view) => (name === VIEW ? result : (Reflect.get(getOwner(name), name, view) as unknown)),
     set: (_, name, value, view) => Reflect.set(getOwner(name), name, value, view),
     defineProperty: (_, name, descriptor) => Reflect.defineProperty(getOwner(name), name, descriptor),
     getOwnPropertyDescriptor: (_, name) => Reflect.getOwnPropertyDescriptor(getOwner(name), name),
+    ownKeys: () => [...new Set(Reflect.ownKeys(target)).add(VIEW)],
   });
+  // A copy gets only the keys that have a descriptor.
+  Reflect.set(members, VIEW, undefined);
+  return result;
 }

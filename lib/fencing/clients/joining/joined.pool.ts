@@ -15,6 +15,7 @@ import {
   type FencedScope,
   findScope,
   getAccess,
+  getView,
   NESTED,
   NESTED_OPTIONS,
   overlay,
@@ -36,17 +37,17 @@ const pools = new WeakMap<object, { readonly original: object; readonly joined: 
 const checkedConnections = new WeakMap<Connection, Connection>();
 
 export function unwrapPool<T extends object>(pool: T): T {
-  return (pools.get(pool)?.original ?? pool) as T;
+  return (pools.get(getView(pool))?.original ?? pool) as T;
 }
 
 /** @throws LockOptionsError if the pool joins transactions, because it would not find those of a client above it */
 export function assertNotJoined(pool: unknown): void {
-  if (pools.has(pool as object))
+  if (pools.has(getView(pool)))
     throw new LockOptionsError('transactions', 'must be pgTransactions(pool) if the pool uses joinTransactions().');
 }
 
 export function joinPool(original: object): object {
-  const known = pools.get(original);
+  const known = pools.get(getView(original));
   if (known) return known.joined;
   const pool = original as Pool;
   const isPool = (client: object): boolean => client === joined || client === pool;

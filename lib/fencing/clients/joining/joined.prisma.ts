@@ -15,6 +15,7 @@ import {
   type FencedScope,
   findScope,
   getAccess,
+  getView,
   NESTED,
   NESTED_OPTIONS,
   overlay,
@@ -56,7 +57,8 @@ export function joinPrismaClass(Base: PrismaClass): PrismaClass {
   // A call such as `super.$transaction()` does not pass through the view.
   for (const name of [...RAW_METHODS, '$transaction']) {
     function value(this: object, ...args: unknown[]): unknown {
-      return Reflect.apply(getFields(families.has(this) ? this : Base.prototype)[name] as Method, this, args);
+      const view = getView(this);
+      return Reflect.apply(getFields(families.has(view) ? view : Base.prototype)[name] as Method, this, args);
     }
     Object.defineProperty(PrismaClient.prototype, name, { value, writable: true, configurable: true });
   }
@@ -76,7 +78,7 @@ function joinClient(client: object, family: Family, accessors: PropertyDescripto
 
   /** Returns the transaction if the calling code joins it, and otherwise checks the query. */
   const enter = (scope: FencedScope<object> | undefined, readAccess: () => Access): typeof scope => {
-    if (scope?.unit.acceptsQueries()) return scope.client === view ? scope : refuse(scope.unit, OTHER_VARIANT);
+    if (scope?.unit.acceptsQueries()) return getView(scope.client) === view ? scope : refuse(scope.unit, OTHER_VARIANT);
     if (scope) checkOutside(scope.unit, readAccess());
     const other = scope || registeredClients.has(view) ? undefined : findScope(isSameService)?.unit;
     if (other?.acceptsQueries() && readAccess() === 'write')
@@ -97,7 +99,7 @@ function joinClient(client: object, family: Family, accessors: PropertyDescripto
     const mayWrite = typeof args[0] === 'function' && getFields(args[1])['timeout'] !== PRISMA_OPTIONS.timeout;
     const scope = findScope<object>(isRelated);
     const own = enter(scope, () => (mayWrite && !scope ? 'write' : 'none'));
-    if (mayWrite && scope && !own) args[0] = checkQueries(scope, args[0] as Method);
+    if (mayWrite && !own) args[0] = checkQueries(isRelated, args[0] as Method);
     return await (own ? nestInside(own)(...args) : call(client, '$transaction', args));
   };
   const $extends: Method = (extension) => {
@@ -110,14 +112,20 @@ function joinClient(client: object, family: Family, accessors: PropertyDescripto
   return view;
 }
 
-/** Checks each query of a separate transaction, which is no mistake if it only reads. */
-function checkQueries({ unit }: FencedScope<object>, work: Method): (tx: object) => unknown {
+/** Checks each query of a separate transaction, which may also enclose a fenced one. A read is no mistake. */
+function checkQueries(isRelated: (client: object) => boolean, work: Method): (tx: object) => unknown {
   return (tx) => {
     const route: Route = (build, readAccess) => {
-      checkOutside(unit, readAccess());
+      const scope = findScope(isRelated);
+      // A hand-written client runs the fenced transaction itself in this way.
+      if (scope && getView(scope.tx) !== view) checkOutside(scope.unit, readAccess());
       return build(tx);
     };
-    return work(routeQueries(tx, route, {}));
+    const view = routeQueries(tx, route, {});
+    // Wrapping the models of every ordinary transaction would slow it down.
+    return work(
+      new Proxy(tx, { get: (_, name, self) => Reflect.get(findScope(isRelated) ? view : tx, name, self) as unknown }),
+    );
   };
 }
 

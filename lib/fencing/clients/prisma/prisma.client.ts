@@ -10,6 +10,7 @@ import {
   type TransactionOf,
   type WithMethods,
 } from '../../transaction/client/transaction-client.js';
+import { getView } from '../joining/joined.client.js';
 import { sendUntilRun } from './prisma.batches.js';
 import { watchPrisma } from './prisma.view.js';
 
@@ -29,7 +30,7 @@ export function prismaTransactions<Client extends WithMethods<'$transaction' | '
   prisma: Client,
 ): TransactionClient<TransactionOf<Client>> {
   const client = asClient<'$transaction' | '$queryRawUnsafe'>(prisma, `a PrismaClient. ${PRISMA_8}`, '$queryRawUnsafe');
-  registeredClients.add(client);
+  registeredClients.add(getView(client));
   const transactions: TransactionClient<TransactionOf<Client>> = {
     client,
     transaction: (work) =>

@@ -1,4 +1,5 @@
 import { jest } from '@jest/globals';
+import { createObserveModule } from '@nestjs/observe';
 import { eq, sql } from 'drizzle-orm';
 import { drizzle } from 'drizzle-orm/node-postgres';
 import { integer, pgTable } from 'drizzle-orm/pg-core';
@@ -120,6 +121,15 @@ describe('a joined pool', () => {
     await rollBack(() => Promise.all([pool.query(ADD, [1]), original.query(ADD, [3])]));
     expect(await bank.balances()).toEqual([100, 101, 101]);
     expect(joinTransactions(pool)).toBe(pool);
+  });
+
+  it('joins behind the Proxy of @nestjs/observe', async () => {
+    const injected = createObserveModule().ObserveInstrument!.instanceDecorator(pool) as pg.Pool;
+    const write = () => injected.query(ADD, [1]).then(() => Promise.reject(DECLINED));
+    const call = locks().using('key', (lease) => fencedTransaction(pgTransactions(injected), lease, write));
+    await expect(call).rejects.toBe(DECLINED);
+    expect(await bank.balances()).toEqual(UNCHANGED);
+    expect(() => drizzleTransactions(drizzle(injected))).toThrow(/must be pgTransactions/);
   });
 
   it('keeps two databases apart', async () => {

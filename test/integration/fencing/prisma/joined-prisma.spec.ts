@@ -1,4 +1,5 @@
 import { jest } from '@jest/globals';
+import { createObserveModule } from '@nestjs/observe';
 import { currentTransaction, fencedTransaction, joinTransactions, prismaTransactions } from 'nestjs-locked/fencing';
 import { captureWarnings } from '../../../support/capture-warnings.js';
 import { installClient, useBank } from '../clients/bank.fixture.js';
@@ -166,6 +167,24 @@ describe.each([
     await started;
     await run(() => started);
     expect(await bank.balances()).toEqual([100, 101, 100]);
+  });
+
+  it.each<[string, () => unknown]>([
+    ['the Proxy of @nestjs/observe', () => createObserveModule().ObserveInstrument!.instanceDecorator(prisma)],
+    [
+      'a copy, as NestJS makes for forwardRef()',
+      () => Object.assign(Object.create(Service!.prototype) as object, prisma),
+    ],
+  ])('joins if the provider is %s', async (_, provide) => {
+    const injected = provide() as Prisma;
+    const write = async () => {
+      await add(1, injected);
+      await injected.$executeRaw`UPDATE accounts SET balance = 0 WHERE id = 2`;
+      await injected.$transaction((tx) => add(3, tx));
+      throw DECLINED;
+    };
+    await expect(runOn(injected, write)).rejects.toBe(DECLINED);
+    expect(await bank.balances()).toEqual(UNCHANGED);
   });
 
   it('keeps two databases apart', async () => {

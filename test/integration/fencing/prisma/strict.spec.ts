@@ -66,6 +66,15 @@ describe('strict with joinTransactions(PrismaClient)', () => {
     expect(await bank.balances()).toEqual([101, 100, 100]);
   });
 
+  it("refuses a write, but not a read, on the caller's own transaction", async () => {
+    expect(await prisma.$transaction((tx) => run(true, () => tx.account.count()))).toBe(3);
+    const mistake = (strict: boolean) => prisma.$transaction((tx) => run(strict, () => caught(add(tx))));
+    await mistake(false);
+    await expect(mistake(true)).rejects.toMatchObject(refusalOf('fencing-caller-transaction'));
+    expect(await bank.balances()).toEqual([101, 100, 100]);
+    expect(warnings).toEqual([expect.stringContaining('from outside its fenced transaction')]);
+  });
+
   it.each([
     ['a query', () => add(prisma)],
     ['a batch', () => prisma.$transaction([add(prisma)])],
