@@ -30,18 +30,18 @@ export function getNodeRedisAddress(options: object | undefined): RedisAddress {
   return toRedisAddress({ ...socket, db: database });
 }
 
-const addressesByBackend = new WeakMap<object, readonly (RedisAddress | undefined)[]>();
+/** A property, so that a tracing Proxy around the backend has it too. */
+const ADDRESSES = Symbol('addresses');
 
 /** Records the databases in which a backend keeps its locks. An unknown address is `undefined`. */
 export function registerRedisAddresses<Backend extends object>(
   backend: Backend,
   addresses: readonly (RedisAddress | undefined)[],
 ): Backend {
-  addressesByBackend.set(backend, addresses);
-  return backend;
+  return Object.defineProperty(backend, ADDRESSES, { value: addresses });
 }
 
 export function usesRedisDatabase(backend: object, { server, database }: RedisAddress): boolean {
-  const addresses = addressesByBackend.get(backend) ?? [];
+  const addresses = ADDRESSES in backend ? (backend[ADDRESSES] as (RedisAddress | undefined)[]) : [];
   return addresses.some((address) => address?.server === server && address.database === database);
 }

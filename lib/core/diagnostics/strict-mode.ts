@@ -10,8 +10,11 @@ import { type WarningId, WARNINGS } from '../util/warning-catalogue.js';
 type Findings = Map<WarningId, string> & { pending?: Promise<unknown> };
 
 const findings = new WeakMap<object, Findings>();
+/** A property, because NestJS injects a backend as a Proxy if the application is traced. */
+const ADOPTED = Symbol('findings');
 
 export function getFindings(subject: object): Findings {
+  if (ADOPTED in subject) return subject[ADOPTED] as Findings;
   const found = findings.get(subject) ?? new Map<WarningId, string>();
   findings.set(subject, found);
   return found;
@@ -19,8 +22,7 @@ export function getFindings(subject: object): Findings {
 
 /** Makes the findings of a part, including later ones, those of the whole. */
 export function adoptFindings<T extends object>(whole: T, part: object): T {
-  findings.set(whole, getFindings(part));
-  return whole;
+  return Object.defineProperty(whole, ADOPTED, { value: getFindings(part) });
 }
 
 /** The `strict` option of one Locker. */
@@ -52,6 +54,6 @@ export class StrictMode {
   }
 
   checkFindings(subject: object): void {
-    for (const [id, message] of findings.get(subject) ?? []) this.check(id, message);
+    for (const [id, message] of getFindings(Object(subject) as object)) this.check(id, message);
   }
 }

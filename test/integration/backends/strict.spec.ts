@@ -1,4 +1,5 @@
 import { jest } from '@jest/globals';
+import { createObserveModule } from '@nestjs/observe';
 import { type LockModuleOptions, LockService, memory } from 'nestjs-locked';
 import { Locker } from 'nestjs-locked/core';
 import { fenceTableDdl, pgTransactions } from 'nestjs-locked/fencing';
@@ -68,6 +69,12 @@ describe('strict on Redis', () => {
     const onWarning = jest.fn();
     await expectOnlyStrictRefuses('redis-eviction', { backend: redis({ url: servers[2].url, onWarning }) });
     expect(onWarning).toHaveBeenCalledWith(expect.stringContaining('may evict'));
+  });
+
+  it('refuses eviction behind the Proxy of @nestjs/observe', async () => {
+    const backend = redis({ url: servers[2].url });
+    const injected = createObserveModule().ObserveInstrument!.instanceDecorator(backend) as typeof backend;
+    await expectOnlyStrictRefuses('redis-eviction', { backend: injected });
   });
 
   it("keeps allowed eviction as a warning, unless the backend's own strict is set", async () => {

@@ -1,5 +1,6 @@
 import { createKeyv } from '@keyv/redis';
 import { type Cache, CACHE_MANAGER, CacheModule, type CacheModuleOptions } from '@nestjs/cache-manager';
+import { createObserveModule } from '@nestjs/observe';
 import { Test, type TestingModule } from '@nestjs/testing';
 import { Cacheable } from 'cacheable';
 import { Redis } from 'ioredis';
@@ -71,6 +72,13 @@ describe('CacheModule and LockModule on one Redis server', () => {
     } finally {
       await getLocker(locks, 'default', 'the test')?.close();
     }
+  });
+
+  it('checks a backend behind the Proxy of @nestjs/observe', async () => {
+    const backend = redis({ url: fixture.server.url });
+    const injected = createObserveModule().ObserveInstrument!.instanceDecorator(backend) as typeof backend;
+    await start({ stores: [fixture.createStore()] }, { backend: injected });
+    expect(fixture.warnings).toEqual([WARNING]);
   });
 
   it('checks every backend of the module', async () => {
