@@ -31,6 +31,6 @@ export { fenceTableDdl } from './check/fence.ddl.js';
 export type { FenceOptions } from './check/fence.options.js';
 export type { Fence } from './check/to-fencing-tokens.js';
 export type { FencingToken } from './check/fencing-token.js';
-export { guard, type GuardOptions } from './check/guard.js';
+export { guard, type GuardOptions } from './guard.js';
 export { parseFencingToken } from './check/parse-fencing-token.js';
 export { resetFence } from './check/reset-fence.js';

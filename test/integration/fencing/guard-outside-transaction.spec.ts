@@ -79,7 +79,7 @@ describe.each(ENGINES)('guard() on %s', (engine) => {
       storeKey = randomUUID();
       // A new copy of the module has not warned about any call site yet.
       jest.resetModules();
-      ({ guard } = await import('../../../lib/fencing/check/guard.js'));
+      ({ guard } = await import('../../../lib/fencing/guard.js'));
     });
     afterEach(() => client.control('ROLLBACK'));
     afterAll(async () => {

@@ -182,6 +182,15 @@ describe('strict on PostgreSQL', () => {
       }),
     ));
 
+  it('rolls back a transaction that catches the refusal of guard()', async () => {
+    const { run, locks } = await start({ strict: true, joinRepositories: true });
+    const execute: fencing.FenceExecutor = async (sql, values) => (await pool.query(sql, [...values])).rowCount ?? 0;
+    const guard = () => locks.using('other', (lease) => fencing.guard(lease, execute, { engine: 'postgres' }));
+    const call = run(() => add(dataSource, 1).then(() => Promise.allSettled([guard()])));
+    await expect(call).rejects.toMatchObject(refusalOf('fencing-guard-outside-transaction'));
+    expect(await bank.balances()).toEqual(UNCHANGED);
+  });
+
   it('only warns about an imitation of a Kysely that cannot be examined', async () => {
     const { transactions: real, close } = await openClient('Kysely', bank.url, 1);
     const transactions: typeof real = {

@@ -129,8 +129,11 @@ function lendConnection({ tx, unit }: FencedScope<Connection>): Connection {
   const control = async (command: string): Promise<object> => {
     if (command === 'ROLLBACK' || command === 'ABORT') end(false);
     else if (!unit.acceptsParts) throw createLateQueryError();
-    else if (command === 'COMMIT' || command === 'END') end(true);
-    else if (!endPart) await begin();
+    else if (command === 'COMMIT' || command === 'END') {
+      end(true);
+      // After a success, the caller would continue on the pool although the method has failed.
+      if (unit.state === 'draining') unit.assertIntact();
+    } else if (!endPart) await begin();
     return { command, rowCount: null, rows: [], fields: [] };
   };
   const query = createQuery((args) => {

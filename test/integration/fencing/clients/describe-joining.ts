@@ -3,6 +3,7 @@ import { EventEmitter2, EventEmitterModule } from '@nestjs/event-emitter';
 import { createCache } from 'cache-manager';
 import { detached, Locked, LockService, LockUsageError, memory } from 'nestjs-locked';
 import type { AnyTransactionClient } from 'nestjs-locked/fencing';
+import { Gate } from '../../nest/gate.js';
 import { boot } from '../../nest/support.js';
 import type { useBank } from './bank.fixture.js';
 
@@ -93,6 +94,18 @@ export function describeJoining(
     await client().nest((addInside) => addInside(3), true);
     expect(await bank.balances()).toEqual([101, 100, 102]);
     expect(warnings).toEqual([]);
+  });
+
+  it('rejects a nested transaction that ROLLBACK has waited for, so that its caller stops', async () => {
+    const gate = new Gate();
+    let branch: Promise<unknown> | undefined;
+    await rollBack(async () => {
+      const nested = client().nest((addInside) => gate.pass().then(() => addInside(1)));
+      branch = Promise.allSettled([nested.then(() => add(2))]);
+      await gate.entered;
+      gate.open();
+    });
+    expect([await branch, await bank.balances()]).toMatchObject([[{ reason: { code: 'LOCK_USAGE' } }], UNCHANGED]);
   });
 
   it('completes more calls than the pool has connections', async () => {

@@ -1,11 +1,12 @@
-import { validateFenceOptions, type FenceOptions } from './fence.options.js';
-import { createFenceStatements } from './fence.statements.js';
-import { parseEngineName } from '../../sql-common/engine.js';
-import { type Fence, getStrictMode, toFencingTokens } from './to-fencing-tokens.js';
-import { type FenceExecutor, createStatementRunner } from './executor.js';
-import { raiseFences } from './raise-fences.js';
-import { createPostgresProbe, isOutsideMysqlTransaction } from './transaction.probe.js';
-import { warnAtCallSite } from './warn-at-call-site.js';
+import { validateFenceOptions, type FenceOptions } from './check/fence.options.js';
+import { createFenceStatements } from './check/fence.statements.js';
+import { parseEngineName } from '../sql-common/engine.js';
+import { type Fence, getStrictMode, toFencingTokens } from './check/to-fencing-tokens.js';
+import { type FenceExecutor, createStatementRunner } from './check/executor.js';
+import { raiseFences } from './check/raise-fences.js';
+import { createPostgresProbe, isOutsideMysqlTransaction } from './check/transaction.probe.js';
+import { warnAtCallSite } from './check/warn-at-call-site.js';
+import { UnitOfWork } from './transaction/scope/unit-of-work.js';
 
 /** Options of {@link guard}. */
 export interface GuardOptions extends FenceOptions {
@@ -54,7 +55,9 @@ export async function guard(fence: Fence, execute: FenceExecutor, { tick, ...opt
   if (isOutside) {
     const message =
       "guard() ran outside a transaction, so a stale lock holder can still write. Run `execute` on the transaction's client, not on the pool or the root client.";
-    getStrictMode(fence)?.check('fencing-guard-outside-transaction', message);
+    getStrictMode(fence)?.check('fencing-guard-outside-transaction', message, (error) =>
+      UnitOfWork.current()?.fail(error),
+    );
     warnAtCallSite('fencing-guard-outside-transaction', message);
   }
 }
