@@ -101,11 +101,13 @@ export function describeJoining(
     let branch: Promise<unknown> | undefined;
     await rollBack(async () => {
       const nested = client().nest((addInside) => gate.pass().then(() => addInside(1)));
-      branch = Promise.allSettled([nested.then(() => add(2))]);
+      branch = nested.then(() => add(2)).catch((error: unknown) => [error, (error as Error).cause]);
       await gate.entered;
       gate.open();
     });
-    expect([await branch, await bank.balances()]).toMatchObject([[{ reason: { code: 'LOCK_USAGE' } }], UNCHANGED]);
+    // Drizzle wraps the error.
+    expect(await branch).toContainEqual(expect.any(LockUsageError));
+    expect(await bank.balances()).toEqual(UNCHANGED);
   });
 
   it('completes more calls than the pool has connections', async () => {
