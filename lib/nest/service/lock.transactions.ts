@@ -1,4 +1,4 @@
-import { type OnApplicationBootstrap } from '@nestjs/common';
+import type { OnApplicationBootstrap } from '@nestjs/common';
 import type { ModuleRef } from '@nestjs/core';
 import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
@@ -99,19 +99,21 @@ export class ApplicationTransactionRunner implements TransactionRunner, OnApplic
     this.detector.discover(providers);
   }
 
-  async run(
+  run(
     dataSource: string,
     held: LeaseOrSet,
     callback: () => Promise<unknown>,
     instance?: unknown,
     usedBy?: string,
   ): Promise<unknown> {
-    const source = this.#sources.get(dataSource) ?? (await this.#getSource(dataSource, '@Locked'));
+    const source = this.#sources.get(dataSource);
+    if (!source)
+      return this.#getSource(dataSource, '@Locked').then(() => this.run(dataSource, held, callback, instance, usedBy));
     const tick = getTick(held);
     const run = () => source.run(held, tick === undefined ? undefined : new Date(tick), callback, usedBy);
     const em = this.#mikroOrmManagers.get(dataSource);
     const injected = em && findInjectedManager(instance, em, (value) => this.#scopedProviders.has(value));
-    return await (injected ? runWithManager(em, injected, run) : run());
+    return injected ? runWithManager(em, injected, run) : run();
   }
 
   async getTarget(dataSource: string, usedBy: string): Promise<TransactionTarget> {

@@ -97,7 +97,7 @@ export async function fencedTransaction<T>(
       const { monitor, postgres } = transaction;
       monitor.unit = unit;
       if (joins) monitor.joined = new JoinedTransaction(dataSource, monitor, engine, options.isolation);
-      unit.listSavepoints = () => monitor.joined?.stack.listEnclosing() ?? [...monitor.nativeSavepoints];
+      unit.listSavepoints = monitor.listSavepoints.bind(monitor);
       routeQueries(dataSource, monitor.runner, joins);
       if (postgres) postgres.sendsInTurn = joins;
       const runWork = (manager: EntityManager): Promise<T> => runInTransactionScope(dataSource, manager, work, unit);

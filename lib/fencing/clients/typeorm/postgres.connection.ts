@@ -12,7 +12,7 @@ export type PgClient = EventEmitter & { end(): Promise<void> };
 
 interface Shutdown {
   isRunning: boolean;
-  readonly connections: Set<PostgresConnection>;
+  readonly connections: PostgresConnection[];
 }
 
 const shutdowns = new WeakMap<Driver, Shutdown>();
@@ -24,7 +24,7 @@ const shutdowns = new WeakMap<Driver, Shutdown>();
 export function watchShutdown(driver: Driver): Shutdown {
   const known = shutdowns.get(driver);
   if (known) return known;
-  const shutdown: Shutdown = { isRunning: false, connections: new Set() };
+  const shutdown: Shutdown = { isRunning: false, connections: [] };
   shutdowns.set(driver, shutdown);
   intercept(driver, 'disconnect', async (args, disconnect) => {
     shutdown.isRunning = true;
@@ -58,7 +58,7 @@ export class PostgresConnection {
     this.#release = runner.release.bind(runner);
     this.#stopIntercepting = intercept(client, 'query', (args, send) => this.#query(args, send));
     client.on('error', this.#recordError);
-    shutdown.connections.add(this);
+    shutdown.connections.push(this);
     if (shutdown.isRunning) this.destroy();
   }
 
@@ -67,11 +67,12 @@ export class PostgresConnection {
     if (!this.runner.isReleased) void Promise.allSettled([this.client.end(), this.#release()]);
   }
 
-  /** Call this before the runner is released. */
+  /** Call this once, before the runner is released. */
   detach(): void {
     this.#stopIntercepting();
     this.client.off('error', this.#recordError);
-    this.shutdown.connections.delete(this);
+    const { connections } = this.shutdown;
+    connections.splice(connections.indexOf(this), 1);
   }
 
   /** pg emits the server's error as an event, or fails a query with it if the event loop was blocked. */

@@ -27,9 +27,14 @@ const ending = new ContextSlot<{ runner: QueryRunner | undefined }>();
 /** The property of a runner that holds its monitor. */
 export const MONITOR = Symbol('monitor');
 
+interface Monitored {
+  [MONITOR]?: QueryMonitor;
+}
+
 /** What a transaction gains with `joinRepositories`. */
 interface Joined {
   readonly stack: SavepointStack;
+  end(): void;
   createRunner(): QueryRunner;
   runNested(args: readonly unknown[]): Promise<unknown>;
 }
@@ -52,7 +57,7 @@ export class QueryMonitor {
   unit: UnitOfWork | undefined;
   joined: Joined | undefined;
   /** TypeORM's own open savepoints, which it uses without `joinRepositories`. */
-  readonly nativeSavepoints: SavepointState[] = [];
+  readonly #nativeSavepoints: SavepointState[] = [];
   /** Until this is set, a subscriber or a listener could return the connection with its transaction still open. */
   mayRelease = false;
   readonly running = new PendingWork();
@@ -72,7 +77,7 @@ export class QueryMonitor {
   ) {
     this.isUnmodified = isUnmodified(runner);
     this.#send = Reflect.get(runner, 'query') as Query;
-    Reflect.set(runner, MONITOR, this);
+    (runner as Monitored)[MONITOR] = this;
     this.#stopIntercepting = intercept(runner, 'query', (args) => this.query(runner, args));
     this.#wrapper = Reflect.get(runner, 'query');
     // On SQLite, TypeORM itself releases the one runner, which has no effect.
@@ -86,7 +91,7 @@ export class QueryMonitor {
 
   /** Returns the monitor of a transaction's own runner, or of a joined one. */
   static of(runner: QueryRunner | undefined): QueryMonitor | undefined {
-    return (runner as { [MONITOR]?: QueryMonitor } | undefined)?.[MONITOR];
+    return (runner as Monitored | undefined)?.[MONITOR];
   }
 
   /** If a subscriber has wrapped `query()` at BEGIN, the monitor moves in front of that wrapper. */
@@ -134,6 +139,10 @@ export class QueryMonitor {
     }
   }
 
+  listSavepoints(): SavepointState[] {
+    return this.joined?.stack.listEnclosing() ?? [...this.#nativeSavepoints];
+  }
+
   /** @throws the error that already ended the transaction, because COMMIT would succeed without reporting it */
   assertOpen(): void {
     if (this.#abortedBy) throw this.#abortedBy.error;
@@ -152,15 +161,15 @@ export class QueryMonitor {
       await ending.run(context, step);
     } finally {
       // A task that a subscriber has left running is late from now on.
-      context.runner = undefined;
+      context.runner = this.#sendCommit = undefined;
     }
   }
 
   #followSavepoints(sql: string): void {
     const action = /^(SAVEPOINT|RELEASE|ROLLBACK) [A-Z ]*typeorm_/.exec(sql)?.[1];
-    if (action === 'SAVEPOINT') this.nativeSavepoints.push({ state: 'open' });
+    if (action === 'SAVEPOINT') this.#nativeSavepoints.push({ state: 'open' });
     else if (action) {
-      const ended = this.nativeSavepoints.pop();
+      const ended = this.#nativeSavepoints.pop();
       if (ended) ended.state = action === 'RELEASE' ? 'released' : 'rolled back';
     }
   }

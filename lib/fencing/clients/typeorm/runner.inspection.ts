@@ -1,9 +1,11 @@
 import type { DataSource, QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../../core/contract/errors.js';
 import { runWithoutCaller } from '../../../core/util/current-caller.js';
-import { getOriginal } from '../../../core/util/intercept.js';
+import { getOriginal, type Method } from '../../../core/util/intercept.js';
 
 const BEGIN_HOOKS = ['beforeTransactionStart', 'afterTransactionStart', 'beforeQuery', 'afterQuery'];
+
+const declaredMethods = new WeakSet<Method>();
 
 /** @throws LockUsageError if the DataSource returns a runner whose transaction someone else has begun */
 export function createUnusedRunner(source: DataSource): QueryRunner {
@@ -19,9 +21,14 @@ export function createUnusedRunner(source: DataSource): QueryRunner {
 /** Whether the runner is TypeORM's own. A subclass or a patch may keep state, or send statements such as SET and RESET. */
 export function isUnmodified(runner: QueryRunner): boolean {
   const isSubclass = 'query' in Object(Object.getPrototypeOf(Object.getPrototypeOf(runner)));
-  const isDeclared = (name: string): boolean =>
-    !Object.hasOwn(runner, name) && String(getOriginal(Reflect.get(runner, name))).startsWith(`async ${name}(`);
-  return !isSubclass && isDeclared('query') && isDeclared('startTransaction');
+  return !isSubclass && isDeclared(runner, 'query') && isDeclared(runner, 'startTransaction');
+}
+
+/** Whether the method is the one in the body of the class. */
+function isDeclared(runner: QueryRunner, name: string): boolean {
+  const method = getOriginal(Reflect.get(runner, name)) as Method;
+  if (!declaredMethods.has(method) && String(method).startsWith(`async ${name}(`)) declaredMethods.add(method);
+  return declaredMethods.has(method) && !Object.hasOwn(runner, name);
 }
 
 /** Whether a subscriber runs around BEGIN. It may rely on the transaction being open, as SET LOCAL does. */

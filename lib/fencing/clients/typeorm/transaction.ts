@@ -136,7 +136,7 @@ export async function runAndCommit<T>(
     monitor.startCallback();
     const result = await work(runner.manager);
     monitor.joined?.stack.assertComplete();
-    monitor.joined?.stack.end();
+    monitor.joined?.end();
     monitor.phase = 'before commit';
     if (!running.isIdle) await running.waitUntilIdle();
     monitor.assertOpen();
@@ -153,7 +153,7 @@ export async function runAndCommit<T>(
     hasSucceeded = true;
     return result;
   } finally {
-    monitor.joined?.stack.end();
+    monitor.joined?.end();
     monitor.phase = 'rollback';
     if (!running.isIdle) await running.waitUntilIdle();
     if (removeGuard) await removeGuard();

@@ -20,7 +20,7 @@ import { ContextSlot } from '../../../core/util/context-slot.js';
 import { getCaller, runAsCaller } from '../../../core/util/current-caller.js';
 import { PendingWork } from '../../../core/util/pending-work.js';
 import { withTimeout } from '../../../core/util/watchdog.js';
-import { getTimeoutMs, toLeaseArray } from '../transaction-leases.js';
+import { getTimeoutMs } from '../transaction-leases.js';
 import { CommitCallbacks, isUndone, type SavepointState } from './commit-callbacks.js';
 
 /** The database and the settings of a transaction. An inner method joins only one that is like its own. */
@@ -69,7 +69,7 @@ export class UnitOfWork {
     lease?: Lease | LeaseSet,
     readonly target?: TransactionTarget,
   ) {
-    this.fenced = lease ? toLeaseArray(lease).flatMap(getRepresented) : [];
+    this.fenced = lease ? ('leases' in lease ? lease.leases : getRepresented(lease)) : [];
     this.#method = this.fenced[0]?.settings?.method;
     this.#timeoutMs = lease ? getTimeoutMs(lease) : 0;
     this.context = this.fenced[0]?.context;

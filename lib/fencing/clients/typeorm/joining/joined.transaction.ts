@@ -1,5 +1,5 @@
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
-import { intercept, type Interceptor, type Method } from '../../../../core/util/intercept.js';
+import { intercept, type Method } from '../../../../core/util/intercept.js';
 import type { SqlEngine } from '../../../../sql-common/engine.js';
 import { reportMistake } from '../../../transaction/scope/query.checks.js';
 import { createLateQueryError } from '../../../transaction/transaction.errors.js';
@@ -16,8 +16,9 @@ const COMMIT_SUBSCRIBER =
 export class JoinedTransaction implements Lender {
   readonly stack: SavepointStack;
   readonly #stream: QueryRunner['stream'];
+  readonly #undos: (() => void)[];
 
-  /** Until the stack ends, the runner behind `currentTransaction()` follows the same rules as the joined ones. */
+  /** Until {@link end}, the runner behind `currentTransaction()` follows the same rules as the joined ones. */
   constructor(
     readonly dataSource: DataSource,
     readonly monitor: QueryMonitor,
@@ -28,20 +29,20 @@ export class JoinedTransaction implements Lender {
     const stack = new SavepointStack(monitor.running, (runner, sql) => monitor.query(runner, [sql]));
     this.stack = stack;
     this.#stream = root.stream.bind(root);
-    const untilEnd =
-      (handle: (args: unknown[]) => Promise<unknown> | false): Interceptor =>
-      (args, proceed) =>
-        (!stack.hasEnded && handle(args)) || proceed(...args);
-    const stream = untilEnd((args) => this.stream(root, args));
-    const begin = untilEnd(([level]) => this.begin(root, root, level as string | undefined));
-    const finish = (outcome: 'released' | 'rolled back') =>
-      untilEnd(() => stack.hasSavepoint(root) && stack.finish(root, outcome));
-    const nest = untilEnd((args) => this.runNested(args, root));
-    intercept(root, 'stream', stream);
-    intercept(root, 'startTransaction', begin);
-    intercept(root, 'commitTransaction', finish('released'));
-    intercept(root, 'rollbackTransaction', finish('rolled back'));
-    intercept(root.manager, 'transaction', nest);
+    const finish = (name: string, outcome: 'released' | 'rolled back') =>
+      intercept(root, name, (_, proceed) => (stack.hasSavepoint(root) ? stack.finish(root, outcome) : proceed()));
+    this.#undos = [
+      intercept(root, 'stream', (args) => this.stream(root, args)),
+      intercept(root, 'startTransaction', ([level]) => this.begin(root, root, level as string | undefined)),
+      finish('commitTransaction', 'released'),
+      finish('rollbackTransaction', 'rolled back'),
+      intercept(root.manager, 'transaction', (args) => this.runNested(args, root)),
+    ];
+  }
+
+  end(): void {
+    this.stack.end();
+    for (const undo of this.#undos.splice(0)) undo();
   }
 
   /** Implements `EntityManager.transaction()`. Each call gets its own runner, so that overlapping calls can be told apart. */
