@@ -74,7 +74,7 @@ export const DESCRIPTIONS = {
   ],
   'fencing-unused-transaction': [
     '… has succeeded 10 times without using its fenced transaction',
-    'Queries on the injected client are neither fenced nor rolled back. Run them on `currentTransaction(client)`. Not detected with a custom client, and not always if `transaction` is replaced.',
+    'Queries on the injected client are neither fenced nor rolled back. Use `joinTransactions()`, or run them on `currentTransaction(client)`. Not detected with a custom client, and not always if `transaction` is replaced.',
   ],
   'fencing-missing-internal': [
     'This version of … has no …, which fenced transactions rely on',

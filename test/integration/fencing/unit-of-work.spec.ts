@@ -127,6 +127,20 @@ describe.each([true, false])('a transaction of TypeORM with joinRepositories: %s
     expect(await sold()).toBe(expected);
   });
 
+  it('gives a method its own transaction while ROLLBACK waits only for a save()', async () => {
+    const gate = new Gate();
+    subscribe({ afterInsert: () => gate.pass() });
+    let late: Promise<unknown> | undefined;
+    const call = bank.transfer(() => {
+      late = gate.entered.then(() => caught(bank.credit(write)));
+      void gate.entered.then(() => gate.open());
+      return Promise.all([manager().save(Line, { id: 1 }), decline()]);
+    });
+    await expect(call).rejects.toBe(DECLINED);
+    await late;
+    expect([await sold(), await dataSource.manager.count(Line)]).toEqual([1, 0]);
+  });
+
   it('delays ROLLBACK for a slower joined call', async () => {
     const slow = async () =>
       log.push(
