@@ -68,8 +68,10 @@ const watchdog = setTimeout(() => {
 process.on('uncaughtExceptionMonitor', () => writeSync(2, `While running ${running}:\n`));
 const unhandled = [];
 process.on('unhandledRejection', (error) => unhandled.push(describeError(error)));
-// The programs use their transaction correctly.
+// The programs use their transaction correctly. Only a Prisma client that is closed in it cannot restore its session.
 process.on('warning', (warning) => {
+  const closesPrisma = target.client.includes('Prisma') && running?.includes('"close"');
+  if (closesPrisma && warning.id === 'sql-session-not-restored') return;
   if (warning.name === 'LockWarning') throw warning;
 });
 

@@ -6,7 +6,7 @@ import { withSql } from '../../../support/clients/with-sql.js';
 import { runNode } from '../../../support/processes/run-node.js';
 import { startPostgres } from '../../../support/servers/sql-server.js';
 import { createLocker } from '../fencing.fixture.js';
-import { installClient, useBank } from './bank.fixture.js';
+import { ENGINES, installClient, useBank } from './bank.fixture.js';
 import { type OpenClient, openClient } from './open-client.mjs';
 
 interface Operation {
@@ -88,11 +88,9 @@ describe.each(['Prisma', 'Prisma 6'])('%s with row-level security', (name) => {
 });
 
 describe.each([
-  ['Prisma', 'postgres'],
+  ...ENGINES.map((engine) => ['Prisma', engine] as const),
   ['Prisma and nestjs-cls', 'postgres'],
   ['Prisma 6', 'postgres'],
-  ['Prisma', 'mariadb'],
-  ['Prisma', 'mysql'],
 ] as const)('the pool of %s on %s', (name, engine) => {
   const server = engine === 'postgres' ? bank : useBank(engine);
   const mistakes: Record<string, (readOutside: () => Promise<void>, tx: Prisma) => Promise<unknown>> = {
