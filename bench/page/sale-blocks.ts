@@ -24,7 +24,7 @@ const isSaved = (benchmark: string, name: string): boolean =>
   readResult(benchmark)?.rows.some((row) => row.case === name) === true;
 
 function renderCpu(): string {
-  const rows = ENGINES.filter((engine) => isSaved(`${engine}-cpu`, LOCKED)).flatMap((engine) =>
+  const rows = ENGINES.flatMap((engine) =>
     Object.entries(CPU_METRICS).map(([operation, metric]) => [
       `${ENGINE_NAMES[engine]}, ${operation}`,
       ...[SET_NX, LOCKED].map((name) => formatValue(getMedian(`${engine}-cpu`, name, metric))),

@@ -6,20 +6,17 @@ import { renderFiles } from '../../../bench/page/write-page.js';
 /** Removes the padding that the formatter adds to tables. */
 const normalise = (text: string): string => text.replace(/ +/g, ' ').replace(/-{3,}/g, '---');
 
-/** The CPU benchmarks have no published results yet. */
-const MEASURED = PLAN.filter(({ name }) => !name.endsWith('-cpu') || readResult(name));
-
 it('the pages match the raw results (regenerate them with `npm run bench -- --render`)', () => {
   for (const [file, text] of Object.entries(renderFiles()))
     expect(normalise(readFileSync(file, 'utf8'))).toBe(normalise(text));
 });
 
-it.each(MEASURED)('the raw results of $name have all runs and rounds', ({ name, runs, rounds }) => {
+it.each(PLAN)('the raw results of $name have all runs and rounds', ({ name, runs, rounds }) => {
   expect(readResult(name)).toMatchObject({ runs, rounds });
 });
 
 it('only the planned benchmarks have raw results', () => {
-  expect(readdirSync(RESULTS_FOLDER).sort()).toEqual(MEASURED.map(({ name }) => `${name}.json`).sort());
+  expect(readdirSync(RESULTS_FOLDER).sort()).toEqual(PLAN.map(({ name }) => `${name}.json`).sort());
 });
 
 it('README.md has the markers for the generated figures', () => {
