@@ -1,4 +1,2 @@
 export * from './any.js';
 export { DataSource } from 'typeorm';
-
-export declare const ca: string;
