@@ -221,10 +221,10 @@ describe('a prom-client registry', () => {
     );
   });
 
-  test('has exactly the metrics that the guide lists', () => {
+  test('has exactly the metrics that the reference lists', () => {
     const registry = new Registry();
     registerLockMetrics(new Fixture().locker, { registry });
-    const rows = readFileSync('docs/guides/monitoring.md', 'utf8').matchAll(
+    const rows = readFileSync('docs/reference/metrics.md', 'utf8').matchAll(
       /^\| `(\w+)` +\| `[\w.]+` +\| (counter|gauge|histogram) /gm,
     );
     expect([...rows].map(([, name, type]) => ({ name: `nestjs_locked_${name}`, type }))).toEqual(

@@ -32,10 +32,10 @@ describe('the alternatives to a lock', () => {
     await clients[0].query(`
       CREATE SCHEMA ${SCHEMA};
       CREATE TABLE bookings (seat text, customer int);
-      CREATE TABLE stock AS SELECT 'lamp' AS sku, 2 AS remaining;
-      CREATE TABLE accounts AS SELECT 7 AS id, 100 AS balance;
+      CREATE TABLE item AS SELECT 7 AS id, 2 AS stock;
       CREATE TABLE emails AS SELECT generate_series(1, 2) AS id`);
   }, 120_000);
+  beforeEach(() => clients[0].query('UPDATE item SET stock = 2'));
   afterEach(() => Promise.all(clients.map((client) => client.query('ROLLBACK'))));
   afterAll(async () => {
     await clients[0].query(`DROP SCHEMA ${SCHEMA} CASCADE`);
@@ -59,15 +59,15 @@ describe('the alternatives to a lock', () => {
     expect(await countChangedRows(update)).toBe(2);
   });
 
-  it('a row lock makes the second transaction wait, and then read the new balance', async () => {
+  it('a row lock makes the second transaction wait, and then read the new stock', async () => {
     const [read = '', write = ''] = await readTransaction('A row lock');
     const [first, second, observer] = clients;
-    expect(await getLastRows(first, read)).toEqual([{ balance: 100 }]);
+    expect(await getLastRows(first, read)).toEqual([{ stock: 2 }]);
     const waiting = getLastRows(second, read);
     const isBlocked = async () => (await observer.query('SELECT FROM pg_locks WHERE NOT granted')).rowCount !== 0;
     await pollUntil('the second transaction is blocked', isBlocked, 5_000);
     await first.query(write);
-    expect(await waiting).toEqual([{ balance: 80 }]);
+    expect(await waiting).toEqual([{ stock: 1 }]);
   });
 
   it('a queue gives each worker a different row, and returns the row of a worker that does not commit', async () => {
