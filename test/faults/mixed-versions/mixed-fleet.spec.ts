@@ -1,3 +1,5 @@
+// Runs each release from storage format 2 on with current processes: the queue, shared locks, permits, jobs, heartbeats
+// and claims. A quick run omits some of the older releases.
 import { DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../../integration/security/dedicated-backends.js';
 import { firstInQuickRun, halfInQuickRun, oneInQuickRun } from '../../support/rounds.js';
 import { describeClaims } from './fleet/describe-claims.js';

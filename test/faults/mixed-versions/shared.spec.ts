@@ -1,3 +1,4 @@
+// Runs the release with storage format 1 and current processes on the same keys.
 import { join } from 'node:path';
 import { DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../../integration/security/dedicated-backends.js';
 import {

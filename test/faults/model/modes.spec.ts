@@ -1,3 +1,4 @@
+// Adds read locks and permits to the random commands, and injects no faults.
 import fc from 'fast-check';
 import { createSeededRandom } from '../../support/random.js';
 import { rounds } from '../../support/rounds.js';

@@ -1,3 +1,5 @@
+// Runs random commands, and checks the invariants after each one. MODEL_RUNS=200 runs more cases. A failure prints the
+// command that reproduces it: add that case to counterexamples.ts.
 import fc from 'fast-check';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { generateCommands } from './commands.js';

@@ -1,3 +1,4 @@
+// Compiles and runs each release's program with the current package, and checks that no export is missing.
 import { pack } from '../packed.js';
 import { type Export, listExports } from './exports.js';
 import { expectProgramToPass } from './program.js';

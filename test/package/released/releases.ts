@@ -1,7 +1,14 @@
 import { HAS_BETTER_SQLITE3 } from '../../support/clients/sqlite-engines.js';
 
 /** The released commits, oldest first. Fixtures are named by commit because two releases share a package version. */
-export const RELEASES = ['ad8d57a', '3d77914', '8c7f4f6', '2228004', 'ad8be29', 'bd24dd5'] as const;
+export const RELEASES = [
+  'ad8d57a', // 0.1.0, storage format 1
+  '3d77914', // 0.1.0, storage format 2
+  '8c7f4f6', // 1.0.0, storage format 3
+  '2228004', // 1.1.0, storage format 4
+  'ad8be29', // 1.2.0, storage format 4
+  'bd24dd5', // 1.3.0, storage format 5
+] as const;
 
 export type Release = (typeof RELEASES)[number];
 

@@ -1,3 +1,6 @@
+// Runs 300 seeded calls on a pool of four connections, with every client and database. A third of them make a mistake
+// from mistakes.mjs, and the test compares each call's outcome with what is stored.
+// `ACCOUNTING_SEEDS=20 LOCKED_ALL_ROUNDS=1 npx jest fencing/accounting` runs more seeds, and includes Prisma and MySQL.
 import { IS_FULL_RUN } from '../../../support/rounds.js';
 import {
   ENGINES,

@@ -1,3 +1,13 @@
+// Runs seeded programs in each client's own transaction, and in a method with `transaction: true`. Compares the result
+// or error of the call and of each step, the stored rows, the pool and its sessions. A quick run has 2 seeds, and
+// divides the clients between PostgreSQL and MariaDB. A full run has 20 seeds on every client and database.
+//
+//   DIFFERENTIAL_SEEDS=50                        sets the number of seeds
+//   DIFFERENTIAL_PROGRAM='{"steps":["close"]}'   runs only this program; a failure prints its program in this form
+//   DIFFERENTIAL_BUILD=<folder>                  tests the package in another built checkout or an unpacked tarball
+//
+// A difference is a bug unless the manual promises it. In that case, add it to differences.ts with a name and a link.
+// To test other options of LockModule, add an entry to `CONFIGURATIONS`.
 import {
   ENGINES,
   installForChild,

@@ -1,4 +1,5 @@
-/* Tests the page in Chromium. If LOCKED_SCREENSHOTS names a folder, the layout tests save their screenshots there. */
+// Tests the page in Chromium, or in the program that LOCKED_CHROMIUM names. If LOCKED_SCREENSHOTS names a folder, the
+// layout tests save their screenshots there. Its dashboard.png belongs in docs/images, and needs the font Inter.
 
 import { join } from 'node:path';
 import { VersioningType } from '@nestjs/common';
