@@ -5,10 +5,8 @@ export interface Customer {
   readonly plan: 'free' | 'pro';
 }
 
-export const account = 'shop';
+export const text = 'lamp';
 export const customer: Customer = { id: '7', plan: 'pro' };
 
 export const searchIndex = (_text: string): Promise<string[]> => Promise.resolve([]);
-export const rebuildIndex = (): Promise<void> => Promise.resolve();
-export const callPartner = (_account: string): Promise<string> => Promise.resolve('a response');
 export const exportData = (_customer: Customer): Promise<void> => Promise.resolve();

@@ -1,5 +1,0 @@
-export * from './any.js';
-
-export abstract class Orders {
-  abstract confirm(id: string): Promise<void>;
-}
