@@ -35,8 +35,8 @@ export interface Cell extends Source {
   readonly stallExcuses: number;
   readonly violations: Counts;
   readonly excused: Counts;
-  /** How often this cell had failed on the same library code before this measurement. */
-  readonly earlierFailures: number;
+  /** The violations of each earlier, failed measurement of this cell on the same library code. */
+  readonly earlierFailures: readonly Counts[];
 }
 
 /**
@@ -75,7 +75,7 @@ function sumRuns(settings: RunSettings, runs: readonly Run[], source: Source): C
     stallExcuses: sum(({ stallExcuses }) => stallExcuses),
     violations: countByRule(runs.flatMap(({ violations }) => violations)),
     excused: countByRule(runs.flatMap(({ excused }) => excused)),
-    earlierFailures: 0,
+    earlierFailures: [],
   };
 }
 

@@ -61,5 +61,5 @@ function formatResult(cell: Cell): string {
     limited: `known limit (${formatRuleCounts(cell.excused) || 'not seen'})`,
     failed: `**failed: ${formatRuleCounts(cell.violations)}**`,
   }[getOutcome(cell)];
-  return cell.earlierFailures > 0 ? `${result}; earlier failures: ${cell.earlierFailures}` : result;
+  return cell.earlierFailures.length > 0 ? `${result}; earlier failures: ${cell.earlierFailures.length}` : result;
 }

@@ -5,7 +5,7 @@ import { ReportError } from './source.js';
 const MARKED = /(<!-- fault figures -->\s*)[^]*?(\s*<!-- \/fault figures -->)/;
 
 /**
- * Replaces the bullet between the markers in README.md.
+ * Replaces the paragraph between the markers in README.md.
  *
  * @throws ReportError if the markers are missing
  */
@@ -16,10 +16,10 @@ export function updateReadme(path: string, cells: readonly Cell[]): void {
       `${path} has no place for the figures. Add <!-- fault figures --> and <!-- /fault figures -->.`,
     );
   }
-  const bullet = [
-    `- The [fault tests](docs/reference/faults.md) kill processes, cut networks and restart servers. Of ${cells.length} combinations of`,
-    `  fault and backend, ${countOutcome(cells, 'passed')} keep every rule. In ${countOutcome(cells, 'limited')} the backend itself cannot keep a rule, for example because it loses its`,
-    `  data${countOutcome(cells, 'failed') > 0 ? ', and the rest failed' : ''} (\`npm run faults -- --all\`).`,
+  const paragraph = [
+    `The [fault tests](docs/reference/faults.md) kill processes, cut networks and restart servers. Of ${cells.length} combinations of`,
+    `fault and backend, ${countOutcome(cells, 'passed')} keep every rule. In ${countOutcome(cells, 'limited')} the backend itself cannot keep a rule, for example because it loses its`,
+    `data${countOutcome(cells, 'failed') > 0 ? ', and the rest failed' : ''} (\`npm run faults -- --all\`).`,
   ].join('\n');
-  writeFileSync(path, text.replace(MARKED, `$1${bullet}$2`));
+  writeFileSync(path, text.replace(MARKED, `$1${paragraph}$2`));
 }

@@ -18,11 +18,12 @@ const COMPARISON = 'comparison.json';
 export class ResultStore {
   constructor(readonly folder = '.tmp/faults') {}
 
-  /** Replaces an earlier result of the cell, but remembers if it was a failure. */
+  /** Replaces an earlier result of the cell, but remembers why it failed. */
   saveCell(cell: Cell): void {
     const name = `${getCellId(cell).replaceAll(' ', '-')}.json`;
     const earlier = this.#read<Cell>(cell.lib, name);
-    const earlierFailures = earlier ? earlier.earlierFailures + Number(getOutcome(earlier) === 'failed') : 0;
+    const earlierFailures = [...(earlier?.earlierFailures ?? [])];
+    if (earlier && getOutcome(earlier) === 'failed') earlierFailures.push(earlier.violations);
     this.#write(cell.lib, name, { ...cell, earlierFailures });
   }
 

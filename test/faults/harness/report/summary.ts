@@ -15,14 +15,14 @@ export function renderSummary(cells: readonly Cell[]): string {
   const total = (getValue: (cell: Cell) => number): string =>
     count(cells.reduce((sum, cell) => sum + getValue(cell), 0));
   const failed = cells.filter((cell) => getOutcome(cell) === 'failed');
-  const repeated = cells.filter(({ earlierFailures }) => earlierFailures > 0);
+  const repeated = cells.filter(({ earlierFailures }) => earlierFailures.length > 0);
   const fencedLosses = cells.filter(({ fencedLost }) => fencedLost > 0).map(getCellId);
   const where = fencedLosses.length > 0 ? ` (${fencedLosses.join(', ')})` : '';
   const hasStalls = cells.some(({ stallExcuses }) => stallExcuses > 0);
   const stallNote = hasStalls ? ' Stalls also reduce the grants, and lengthen the recovery times.' : '';
   const facts = [
     ...failed.map((cell) => `**${getCellId(cell)} failed:** ${formatRuleCounts(cell.violations)}.`),
-    ...(repeated.length > 0 ? [`Measured again after a failure: ${repeated.map(getCellId).join(', ')}.`] : []),
+    ...repeated.map(describeEarlierFailures),
     `The runs had ${total(({ faults }) => faults)} injections, ${total(({ grants }) => grants)} grants and ${total(({ losses }) => losses)} lost leases.`,
     `**Fenced writes lost: ${total(({ fencedLost }) => fencedLost)}${where}.** The [fencing check](../guides/fencing.md) rejected ${total(({ staleRefused }) => staleRefused)} stale reads and writes.`,
     `Unfenced writes lost: ${total(({ plainLost }) => plainLost)}. The workload keeps writing after it has lost a lease, to show what fencing prevents.`,
@@ -37,6 +37,11 @@ export function renderSummary(cells: readonly Cell[]): string {
     'See also the [comparison with other libraries](#comparison-with-other-libraries), the [names of the faults](#injected-faults),\n' +
       'and the [settings and results of every cell](fault-results.md).',
   ].join('\n\n');
+}
+
+function describeEarlierFailures(cell: Cell): string {
+  const causes = cell.earlierFailures.map(formatRuleCounts).join(', and then with ');
+  return `${getCellId(cell)} was measured again after it had failed with ${causes}.`;
 }
 
 function renderCounts(cells: readonly Cell[]): string {

@@ -66,7 +66,7 @@ describe('the fault report', () => {
     expect(['Passed', 'Known limit', 'Failed'].map((result) => cellsWith(result, page))).toEqual([1, 2, 1]);
     expect(cellsWith('Not measured', page)).toBeGreaterThan(100);
     expect(readFileSync(join(root, 'README.md'), 'utf8')).toMatch(
-      /^A\n\n<!-- fault figures -->\n\n- The [^]*Of 4 [^]* 1 keep [^]* In 2 [^]*rest failed.*\n\n<!-- \/fault figures -->\n\nB\n$/,
+      /^A\n\n<!-- fault figures -->\n\nThe [^]*Of 4 [^]* 1 keep [^]* In 2 [^]*rest failed.*\n\n<!-- \/fault figures -->\n\nB\n$/,
     );
   });
 
@@ -92,11 +92,11 @@ describe('the fault report', () => {
     expect(report([])).toBe(page);
   });
 
-  it('discloses that a cell passed only when it was measured again', () => {
+  it('discloses that a cell passed only when it was measured again, and why it had failed', () => {
     report([run('F01', { violations: OVERLAP })]);
     const page = report([run('F01')]);
     expect(cellsWith('Failed', page)).toBe(0);
-    expect(page).toContain('Measured again after a failure: F01 on redis.');
+    expect(page).toContain('F01 on redis was measured again after it had failed with 1 × overlap.');
   });
 
   it('shows a run that ended with an error as failed', async () => {
