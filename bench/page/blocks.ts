@@ -1,7 +1,7 @@
 import { formatRatio, formatTable, formatValue } from '../support/format.js';
 import { getMedian, getRatio, LOCKED } from './comparisons.js';
-import { renderLoadHeadline, renderWaits } from './load-blocks.js';
-import { getCommand, PLAN } from './plan.js';
+import { renderWaits } from './load-blocks.js';
+import { PLAN } from './plan.js';
 import { readResult } from './results.js';
 import { renderSaleBlocks, renderSaleHeadline } from './sale-blocks.js';
 
@@ -27,7 +27,7 @@ const THROUGHPUT: readonly Row[] = [
 ];
 
 const value = (...args: Parameters<typeof getMedian>): string => formatValue(getMedian(...args));
-const ratio = (benchmark: string, metric: string, baseline = RAW, subject = LOCKED): string =>
+const ratio = (benchmark: string, metric: string, baseline: string, subject: string): string =>
   formatRatio(getRatio({ benchmark, metric, baseline, subject }));
 
 function renderComparisons(head: readonly string[], rows: readonly Row[]): string {
@@ -42,41 +42,31 @@ function renderComparisons(head: readonly string[], rows: readonly Row[]): strin
 
 function renderEnvironment(): string {
   const results = PLAN.flatMap(({ name }) => readResult(name) ?? []);
+  const namesBySource = new Map<string, string[]>();
+  for (const { name } of PLAN) {
+    const result = readResult(name);
+    if (!result) continue;
+    const source = `**Commit ${result.commit}** on ${result.machine}`;
+    namesBySource.set(source, [...(namesBySource.get(source) ?? []), `\`${name}\``]);
+  }
   const list = (texts: readonly string[]): string => [...new Set(texts)].join(', ');
   const versions = results.flatMap((result) => Object.entries(result.versions).map((pair) => pair.join(' ')));
   return [
-    `- **Machine:** ${list(results.map(({ machine }) => machine))}`,
-    `- **Commit:** ${list(results.map(({ commit }) => commit))}`,
+    ...[...namesBySource].map(([source, names]) => `- ${source}: ${list(names)}`),
     `- **Versions:** ${list(versions)}`,
   ].join('\n');
 }
 
 /** The text must not say which lock is faster, because the next measurement can change that. */
 function renderHeadlines(): string {
-  const times = (benchmark: string, metric: string): string => ratio(benchmark, metric).replace(/ ×.*/, ' times');
   return [
-    '**A whole sale** locks a product, reads its stock, writes it and commits. Four processes sell in a loop, and each round',
-    'trip takes at least 1 ms. nestjs-locked uses TypeORM and a fenced transaction, and locks in Redis, as `SET NX` does',
-    '(`npm run bench -- postgres-sale mariadb-sale`):',
+    'A sale locks a product, reads its stock, writes it and commits. Four processes sell in a loop, each round trip takes at',
+    'least 1 ms, and nestjs-locked and `SET NX` lock in Redis (`npm run bench -- postgres-sale mariadb-sale`).',
     '',
     renderSaleHeadline(),
     '',
-    '**Prefer [a row lock](docs/guides/do-i-need-a-lock.md#a-row-lock) if the work is one short transaction on a row that exists**,',
-    'as this sale is: it is just as safe, and needs no extra round trips. Use nestjs-locked if the work includes another',
-    'system or several transactions, or if waiters must not occupy database connections. `SET NX` does not stop the late',
-    'write of a paused holder.',
-    '',
-    '**Waiting for a busy key.** Requests for one key arrive at random on 8 instances, and each holds the lock for 5 ms. One',
-    `request in a hundred waits longer than the p99 wait (\`${getCommand('redis-load-120')}\`):`,
-    '',
-    renderLoadHeadline(),
-    '',
-    'The other Redis locks retry every millisecond. The built-in locks of PostgreSQL and MariaDB',
-    'write nothing to disk, but they have no lease and no fencing token.',
-    '',
-    `On Redis, a lock that nobody else wants takes ${times(NEW_KEYS, 'p50 µs')} as long as a bare \`SET NX\` and its release. When 4`,
-    `processes with 25 callers each do nothing but take one key, nestjs-locked is ${times(HOT_KEY, 'grants/s')} as fast as \`SET NX\`.`,
-    'In that workload, most grants stay within a process.',
+    '**Prefer [a row lock](docs/guides/do-i-need-a-lock.md#a-row-lock) for one short transaction on a row that exists**, like this sale: it is just as safe.',
+    'Use nestjs-locked if the work spans systems or transactions, or if waiters must not occupy database connections.',
   ].join('\n');
 }
 

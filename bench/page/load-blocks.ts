@@ -35,15 +35,3 @@ export function renderWaits(): string {
   });
   return formatTable(['backend, requests/s', 'lock', 'handoff', 'median wait', 'p99 wait', 'ratio of p99'], rows);
 }
-
-/** The table of README.md. */
-export function renderLoadHeadline(): string {
-  const rows = BACKENDS.map(({ label, benchmark, peers }) => {
-    const others = Object.entries(peers).map(([name, text]) => {
-      const hasFailed = getMedian(benchmark, name, 'failed calls') > 0;
-      return `${text}: ${hasFailed ? 'times out' : `${wait(benchmark, name)} ms`}`;
-    });
-    return [label, getRate(benchmark), `${wait(benchmark, LOCKED)} ms`, others.join('; ')];
-  });
-  return formatTable(['Backend', 'Requests per second', `p99 wait, ${LOCKED}`, 'p99 wait, other locks'], rows);
-}

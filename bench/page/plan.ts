@@ -29,7 +29,7 @@ function load(name: string, ...packages: string[]): PlanEntry {
   return { ...entry(name, '', ...packages), seconds: 20 };
 }
 
-/** The two short Redis benchmarks that README.md quotes have three runs. */
+/** The two short Redis benchmarks vary most, so they have three runs. */
 export const PLAN: readonly PlanEntry[] = [
   // Sequential latency varies most between rounds, so its range needs more of them.
   { ...entry('redis-new-keys', '', 'ioredis', '@verrou/core'), runs: 3, rounds: 5 },
@@ -48,12 +48,6 @@ export const PLAN: readonly PlanEntry[] = [
   load('mariadb-load-120'),
   load('mongodb-load-60'),
 ];
-
-/** Returns the command that repeats a measurement without saving it. */
-export function getCommand(name: string): string {
-  const { only, seconds } = PLAN.find((each) => each.name === name) ?? entry(name, '');
-  return `npm run bench -- ${name} --seconds ${String(seconds)}${only ? ` --only ${only}` : ''}`;
-}
 
 /** Orders the runs so that the first is at the start, the second in the middle and the third at the end. */
 export function scheduleRuns(entries: readonly PlanEntry[]): { entry: PlanEntry; run: number }[] {

@@ -1,39 +1,31 @@
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
-import type { DynamicModule, Type } from '@nestjs/common';
-import { Test, type TestingModule } from '@nestjs/testing';
-import { TypeOrmModule } from '@nestjs/typeorm';
+import { basename, join, resolve } from 'node:path';
+import { jest } from '@jest/globals';
+import type { INestApplication, Type } from '@nestjs/common';
+import { NestFactory } from '@nestjs/core';
 import { DataSource } from 'typeorm';
-import { FencingFixture } from '../../integration/fencing/fencing.fixture.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
-import { startServer } from '../../support/servers/start-server.js';
-import { Item } from './contexts/readme.js';
-import { Assembler } from './program.js';
+import { readCodeBlocks } from '../../support/manual.js';
+import { type SqlServer, startSqlServer } from '../../support/servers/sql-server.js';
+import type { ShopService } from './contexts/protect-a-write.js';
 import { readPages } from './snippet.js';
 
-interface Shop {
-  sell(id: unknown): Promise<void>;
-}
+const QUICK_START = 'docs/guides/getting-started.md';
+const pages = await readPages();
 
-interface Example {
-  readonly ShopService: Type<Shop>;
-  readonly createLockModule: () => DynamicModule;
-}
+/** Returns the code of each complete file on a page, by its name. */
+const getFiles = (page: string): Record<string, string> =>
+  Object.fromEntries((pages.get(page) ?? []).flatMap(({ file, code }) => (file ? [[basename(file), code]] : [])));
 
-/** Imports the first two code blocks, with the URL of the test's Redis server and `strict`. snippets.spec.ts checks their types. */
-async function importExample(redisUrl: string): Promise<Example> {
-  const [service, module] = (await readPages()).get('README.md') ?? [];
-  if (!service || !module) throw new Error('README.md must start with a service and the options of LockModule.');
-  const factory = module.code
-    .replace(/^LockModule/m, 'export const createLockModule = () => $&')
-    .replace(/'redis:[^']*'/, () => `${JSON.stringify(redisUrl)}, strict: true`);
-  const { source } = new Assembler([service.page]).assemble({ ...service, code: service.code + factory });
-  // The relative imports need a folder as deep as the assembler's, which snippets.spec.ts may delete at any time.
-  await mkdir('.tmp/readme', { recursive: true });
-  const folder = await mkdtemp(resolve('.tmp/readme/example-'));
+/** Imports the files of README.md. snippets.spec.ts checks their types. */
+async function importShop(): Promise<{ ShopModule: Type; ShopService: Type<ShopService> }> {
+  await mkdir('.tmp', { recursive: true });
+  const folder = await mkdtemp(resolve('.tmp/readme-'));
   try {
-    await writeFile(join(folder, 'shop.ts'), source);
-    return (await import(join(folder, 'shop.ts'))) as Example;
+    for (const [name, code] of Object.entries(getFiles('README.md'))) await writeFile(join(folder, name), code);
+    const module = (await import(join(folder, 'shop.module.ts'))) as { ShopModule: Type };
+    const service = (await import(join(folder, 'shop.service.ts'))) as { ShopService: Type<ShopService> };
+    return { ...module, ...service };
   } finally {
     await rm(folder, { recursive: true });
   }
@@ -41,48 +33,58 @@ async function importExample(redisUrl: string): Promise<Example> {
 
 allowWarnings(/^NESTJS_LOCKED_KEY /);
 
-describe('the opening example of README.md, in two applications on PostgreSQL and Redis', () => {
-  let fixture: FencingFixture;
-  let redis: Awaited<ReturnType<typeof startServer>>;
-  let apps: [TestingModule, TestingModule];
-  let shops: [Shop, Shop];
+it.each([QUICK_START, 'docs/guides/transactions/typeorm.md'])('%s shows the same shop as README.md', (page) => {
+  expect(getFiles(page)).toEqual(getFiles('README.md'));
+});
+
+describe('the shop of README.md, in two applications on PostgreSQL', () => {
+  const apps: INestApplication[] = [];
+  const log = jest.spyOn(console, 'log').mockReturnValue(undefined);
+  let server: SqlServer;
+  let shop: ShopService;
   let dataSource: DataSource;
 
-  const readStock = async () => (await dataSource.manager.findOneByOrFail(Item, { id: 1 })).stock;
+  const readItems = () => dataSource.query<object[]>('SELECT stock FROM item');
+  const buy = async (app: INestApplication, id: string) =>
+    (await fetch(`${await app.getUrl()}/items/${id}/sales`, { method: 'POST' })).status;
 
   beforeAll(async () => {
-    [fixture, redis] = await Promise.all([FencingFixture.start('postgres'), startServer('redis')]);
-    await fixture.createTable('CREATE TABLE item (id integer PRIMARY KEY, stock integer NOT NULL)', 'item');
-    const { ShopService, createLockModule } = await importExample(redis.url);
-    const start = async (): Promise<TestingModule> => {
-      const database = TypeOrmModule.forRoot(fixture.options({ entities: [Item] }));
-      const imports = [database, TypeOrmModule.forFeature([Item]), createLockModule()];
-      return await (await Test.createTestingModule({ imports, providers: [ShopService] }).compile()).init();
-    };
-    apps = [await start(), await start()];
-    shops = [apps[0].get(ShopService), apps[1].get(ShopService)];
-    dataSource = apps[0].get(DataSource);
+    server = await startSqlServer('postgres');
+    process.env['DATABASE_URL'] = server.adminUrl;
+    const example = await importShop();
+    while (apps.length < 2) {
+      const app = await NestFactory.create(example.ShopModule, { logger: ['error', 'warn'], abortOnError: false });
+      apps.push(app);
+      await app.listen(0, '127.0.0.1');
+      [shop, dataSource] = [app.get(example.ShopService), app.get(DataSource)];
+    }
+    const [sql = ''] = await readCodeBlocks(QUICK_START, 'Run two instances');
+    await dataSource.query(sql);
   }, 120_000);
-  beforeEach(() => dataSource.manager.save(Item, { id: 1, stock: 3 }));
+  beforeEach(async () => {
+    log.mockClear();
+    await dataSource.query('UPDATE item SET stock = 3');
+  });
   afterAll(async () => {
     await Promise.all(apps.map((app) => app.close()));
-    await Promise.all([fixture.stop(), redis.stop()]);
+    await server.stop();
   });
 
-  it('sells exactly the stock', async () => {
-    const results = await Promise.allSettled([...shops, ...shops, ...shops].map((shop) => shop.sell(1)));
-    const failures = results.flatMap((result) => (result.status === 'rejected' ? String(result.reason) : []));
-    expect(failures).toEqual(Array(3).fill('ConflictException: Sold out'));
-    expect(await readStock()).toBe(0);
+  it('sells exactly the stock, and announces each sale', async () => {
+    const statuses = await Promise.all(apps.flatMap((app) => ['1', '01', '001'].map((id) => buy(app, id))));
+    expect(statuses.sort((a, b) => a - b)).toEqual([201, 201, 201, 409, 409, 409]);
+    expect(await readItems()).toEqual([{ stock: 0 }]);
+    expect(log).toHaveBeenCalledTimes(3);
   });
 
   it('rejects another spelling of the ID, which locks a different key', async () => {
-    await expect(shops[0].sell('01')).rejects.toThrow('Not Found');
+    await expect(shop.sell('01' as never)).rejects.toThrow('Not Found');
   });
 
-  it("writes in the method's transaction", async () => {
-    dataSource.subscribers.push({ afterUpdate: () => Promise.reject(new Error('after the write')) });
-    await expect(shops[0].sell(1).finally(() => dataSource.subscribers.pop())).rejects.toThrow('after the write');
-    expect(await readStock()).toBe(3);
+  it('neither stores nor announces a sale whose commit fails', async () => {
+    dataSource.subscribers.push({ beforeTransactionCommit: () => Promise.reject(new Error('refused')) });
+    await expect(shop.sell(1).finally(() => dataSource.subscribers.pop())).rejects.toThrow('refused');
+    expect(await readItems()).toEqual([{ stock: 3 }]);
+    expect(log).not.toHaveBeenCalled();
   });
 });

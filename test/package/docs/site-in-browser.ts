@@ -13,6 +13,8 @@ const SEARCHES = Object.entries({
   503: 'guides/locks/busy-and-outages.html',
   ttl: 'guides/locks/leases.html',
   extend: 'guides/locks/leases.html',
+  expire: 'guides/locks/leases.html',
+  sigterm: 'guides/shutdown.html',
   install: 'guides/getting-started.html',
   mutex: 'guides/locks/decorators.html',
   unlock: 'guides/locks/lock-service.html',

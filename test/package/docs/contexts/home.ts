@@ -1,4 +1,1 @@
-export { InjectRepository } from '@nestjs/typeorm';
-export { typeorm } from 'nestjs-locked/typeorm';
-export { DataSource, Repository } from 'typeorm';
-export { Item } from './readme.js';
+export * from './readme.js';
