@@ -1,4 +1,4 @@
-// Measures the figures of "A paused or crashed holder" in docs/guides/transactions/mongodb.md.
+// Measures the figures of "MongoDB" in docs/reference/transactions.md.
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { MongoClient } from 'mongodb';

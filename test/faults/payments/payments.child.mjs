@@ -37,7 +37,13 @@ class AppModule {}
 Module({
   imports: [
     TypeOrmModule.forRoot({ type: 'postgres', url, entities: [Payment, fenceEntity('postgres')], synchronize: true }),
-    LockModule.forRoot({ backend: postgres({ url, createTable: true }), lease: '3s' }),
+    TypeOrmModule.forFeature([Payment]),
+    LockModule.forRoot({
+      backend: postgres({ url, createTable: true }),
+      lease: '3s',
+      joinRepositories: true,
+      strict: true,
+    }),
   ],
   controllers: [PaymentsController],
   providers: [PaymentsService, { provide: PaymentProvider, useValue: provider }],

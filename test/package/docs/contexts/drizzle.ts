@@ -1,4 +1,3 @@
 import { integer, pgTable } from 'drizzle-orm/pg-core';
 
-export const DRIZZLE = Symbol('drizzle');
-export const accounts = pgTable('accounts', { id: integer().primaryKey(), balance: integer().notNull() });
+export const items = pgTable('item', { id: integer().primaryKey(), stock: integer().notNull() });

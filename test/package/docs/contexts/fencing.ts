@@ -2,7 +2,6 @@ import { Module } from '@nestjs/common';
 import { TypeOrmModule } from '@nestjs/typeorm';
 import { LockModule, memory, type Lease } from 'nestjs-locked';
 import { fenceEntity } from 'nestjs-locked/typeorm';
-import type { NodePgDatabase } from 'drizzle-orm/node-postgres';
 import type { Client } from 'pg';
 import { Column, DataSource, type DataSourceOptions, Entity, PrimaryColumn } from 'typeorm';
 import { sqliteDriver } from '../../../support/clients/sqlite-engines.js';
@@ -37,12 +36,11 @@ export const imports = [TypeOrmModule.forRoot(options), LockModule.forRoot({ bac
 
 export declare const lease: Lease;
 export declare const client: Client;
-export declare const execute: (sql: string, params: string[]) => Promise<number>;
 
 /** An imitation of the part of a generated Prisma client that the page uses. */
 class PrismaTransaction {
-  readonly account = {
-    findUniqueOrThrow: (_: object) => Promise.resolve({ balance: 100 }),
+  readonly item = {
+    findUnique: (_: object) => Promise.resolve({ stock: 100 }),
     update: (_: object) => Promise.resolve(),
   };
 
@@ -67,5 +65,3 @@ export class PrismaModule {}
 
 @Module({})
 export class DatabaseModule {}
-
-export declare const db: NodePgDatabase;

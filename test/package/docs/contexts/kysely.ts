@@ -1,3 +1,3 @@
 export interface DB {
-  accounts: { id: number; balance: number };
+  item: { id: number; stock: number };
 }

@@ -1,4 +1,4 @@
-export class Account {
+export class Item {
   id!: number;
-  balance!: number;
+  stock!: number;
 }

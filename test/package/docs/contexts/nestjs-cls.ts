@@ -1,3 +1,4 @@
-export abstract class AccountRepository {
-  abstract add(id: number, amount: number): Promise<void>;
+export abstract class ItemRepository {
+  abstract find(id: number): Promise<{ stock: number } | null>;
+  abstract setStock(id: number, stock: number): Promise<void>;
 }

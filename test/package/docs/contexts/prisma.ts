@@ -11,4 +11,8 @@ export class PrismaClient extends PrismaService {
   constructor(readonly options: { adapter: PrismaPg }) {
     super();
   }
+
+  $disconnect(): Promise<void> {
+    return Promise.resolve();
+  }
 }

@@ -1,5 +1,5 @@
 import { Model } from 'sequelize';
 
-export class Account extends Model<{ id: number; balance: number }> {
-  declare balance: number;
+export class Item extends Model<{ id: number; stock: number }> {
+  declare stock: number;
 }

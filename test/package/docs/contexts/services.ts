@@ -1,7 +1,12 @@
 export { EventEmitter2 } from '@nestjs/event-emitter';
-export * from './nestjs-cls.js';
+export { InjectRepository } from '@nestjs/typeorm';
+export { Repository } from 'typeorm';
 
-export abstract class OrderRepository {
-  abstract listSkus(id: number): Promise<string[]>;
-  abstract takeFromStock(id: number, sku: string): Promise<void>;
+export class Order {
+  id!: number;
+  itemId!: number;
+}
+
+export abstract class ShopService {
+  abstract sell(id: number): Promise<void>;
 }
