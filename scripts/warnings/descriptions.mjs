@@ -226,7 +226,7 @@ export const DESCRIPTIONS = {
   ],
   'reentrancy-unawaited-call': [
     '… its holder does not seem to wait for that call',
-    'Unsafe, unless the holder [waits in a way that the check cannot see](../guides/locks/nested-calls.md#calls-that-the-holder-does-not-wait-for). Start the call inside `detached()`, or set `reentrant: false`. If the holder does wait, set `reentrant: true`.',
+    'Unsafe, unless the holder [waits in a way that the check cannot see](edge-cases.md#the-check-for-unawaited-calls). Start the call inside `detached()`, or set `reentrant: false`. If the holder does wait, set `reentrant: true`.',
   ],
   'reentrancy-lock-order': [
     'Two calls acquire the same two locks in opposite orders',
@@ -274,7 +274,7 @@ export const DESCRIPTIONS = {
   ],
   'sql-kysely-version': [
     'This version of Kysely is unsafe',
-    'Queued queries can commit after a rollback. [Upgrade Kysely](../guides/transactions/kysely.md).',
+    'Queued queries can commit after a rollback. [Upgrade Kysely](compatibility.md#database-clients).',
   ],
   'sql-postgres-js-version': [
     'Version 3 of the package `postgres` is unsafe',
