@@ -1,7 +1,7 @@
 import { LockUsageError } from '../../core/contract/errors.js';
 import { toStoreKey } from '../../core/contract/key.js';
 import type { Caller } from '../../core/lease/caller.js';
-import { detached, findJoinableLease, getLeaseScope, searchScopes } from '../../core/lease/current-lease.js';
+import { findJoinableLease, getLeaseScope, searchScopes } from '../../core/lease/current-lease.js';
 import type { InternalLease } from '../../core/lease/internal-lease.js';
 import { findByKey } from '../../core/lease/lease-set.js';
 import type { Locker } from '../../core/locker.js';
@@ -67,7 +67,7 @@ export class TransactionalCall {
     const isNested = unit?.target && unit.isOwner && !unit.isSettled;
     // This task has outlived its method. That the transaction still waits for a `save()` must not change its result.
     if (isNested && unit.state === 'draining' && !unit.hasJoinedMethod && !unit.acceptsQueries())
-      return this.finish(detached(() => lock(this.begin(body))));
+      return this.finish(unit.waitUntilSettled().then(() => lock(this.begin(body))));
     return this.finish(isNested ? this.#runNested(unit, locker, keys, lock, body) : lock(this.begin(body)));
   }
 

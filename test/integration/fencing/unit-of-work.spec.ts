@@ -127,18 +127,30 @@ describe.each([true, false])('a transaction of TypeORM with joinRepositories: %s
     expect(await sold()).toBe(expected);
   });
 
-  it('gives a method its own transaction while ROLLBACK waits only for a save()', async () => {
-    const gate = new Gate();
-    subscribe({ afterInsert: () => gate.pass() });
-    let late: Promise<unknown> | undefined;
-    const call = bank.transfer(() => {
-      late = gate.entered.then(() => caught(bank.credit(write)));
-      void gate.entered.then(() => gate.open());
-      return Promise.all([manager().save(Line, { id: 1 }), decline()]);
+  describe.each(['ROLLBACK', 'COMMIT'])('while %s waits only for a save(), a late method commits separately', (end) => {
+    async function callLate(method: () => Promise<unknown>): Promise<number[]> {
+      const gate = new Gate();
+      subscribe({ afterInsert: () => gate.pass() });
+      let late: Promise<unknown> | undefined;
+      const call = bank.transfer(() => {
+        late = caught(gate.entered.then(method));
+        void gate.entered.then(() => setImmediate()).then(() => gate.open());
+        void caught(manager().save(Line, { id: 1 }));
+        return end === 'COMMIT' ? 'done' : decline();
+      });
+      expect(await caught(call)).toBe(end === 'COMMIT' ? 'done' : DECLINED);
+      expect(await late).toMatchObject({ affected: 1 });
+      return [await sold(), await dataSource.manager.count(Line)];
+    }
+
+    it.each([
+      ['on the same key', () => callLate(() => bank.credit(write))],
+      ['with `wait: 0`', () => callLate(() => bank.withoutWait('b', write))],
+      ['under an enclosing lock', () => locks.using('a', () => callLate(() => bank.withoutWait('a', write)))],
+      ['under a lock of its task', () => callLate(() => locks.using('c', () => bank.withoutWait('c', write)))],
+    ])('%s', async (_, run) => {
+      expect(await run()).toEqual([1, end === 'COMMIT' ? 1 : 0]);
     });
-    await expect(call).rejects.toBe(DECLINED);
-    await late;
-    expect([await sold(), await dataSource.manager.count(Line)]).toEqual([1, 0]);
   });
 
   it('delays ROLLBACK for a slower joined call', async () => {

@@ -62,6 +62,7 @@ export class UnitOfWork {
   /** Differs in an event handler that nobody waits for. */
   readonly #inherited = getInheritedScopes();
   #caller: object | undefined;
+  readonly #onSettled: (() => void)[] = [];
   #failures: { readonly error: unknown; readonly savepoints: readonly SavepointState[] }[] = [];
 
   /** Without arguments, the unit only pretends to be a transaction. Without `target`, no method joins it. */
@@ -227,7 +228,13 @@ export class UnitOfWork {
     this.onRolledBack = undefined;
     this.fenced = [];
     this.#failures = [];
+    for (const resolve of this.#onSettled.splice(0)) resolve();
     return this.callbacks.settle(hasCommitted);
+  }
+
+  /** Resolves after COMMIT or ROLLBACK, and before the release of the method's lock. */
+  async waitUntilSettled(): Promise<void> {
+    if (!this.isSettled) await new Promise<void>((resolve) => this.#onSettled.push(resolve));
   }
 
   #assertAcceptsParts(): void {
