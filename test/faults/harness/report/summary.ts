@@ -41,7 +41,7 @@ export function renderSummary(cells: readonly Cell[]): string {
 
 function describeEarlierFailures(cell: Cell): string {
   const causes = cell.earlierFailures.map(formatRuleCounts).join(', and then with ');
-  return `${getCellId(cell)} was measured again after it had failed with ${causes}.`;
+  return `${getCellId(cell)} was measured again after it had failed with ${causes} (see [the rules](#rules)).`;
 }
 
 function renderCounts(cells: readonly Cell[]): string {

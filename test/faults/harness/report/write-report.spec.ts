@@ -96,7 +96,7 @@ describe('the fault report', () => {
     report([run('F01', { violations: OVERLAP })]);
     const page = report([run('F01')]);
     expect(cellsWith('Failed', page)).toBe(0);
-    expect(page).toContain('F01 on redis was measured again after it had failed with 1 × overlap.');
+    expect(page).toContain('F01 on redis was measured again after it had failed with 1 × overlap');
   });
 
   it('shows a run that ended with an error as failed', async () => {

@@ -13,7 +13,7 @@ export class Item {
 export const dataSource = await new DataSource({
   type: 'better-sqlite3',
   driver: sqliteDriver(),
-  database: ':memory:',
+  database: 'items.db',
   entities: [Item],
   synchronize: true,
 }).initialize();

@@ -1,1 +1,1 @@
-export * from './fencing.js';
+export * from './manual-control.js';
