@@ -69,9 +69,10 @@ function toKeyPart(value: unknown, { text }: ResolvedPlaceholder, createUsageErr
   const type = describeType(value);
   if (!['string', 'number', 'bigint', 'boolean'].includes(type)) {
     const problem = `must be a non-empty string, a finite number, a bigint or a boolean, but was ${type}.`;
+    const advice = Array.isArray(value) ? ' To lock each element, use a key function.' : '';
     throw isCodeOnlyValue(value)
       ? createUsageError(`${problem} Use a key function to convert it to a string.`)
-      : new LockKeyError(`Key part ${text} ${problem}`);
+      : new LockKeyError(`Key part ${text} ${problem}${advice}`);
   }
   // The length is checked first, because converting or escaping a huge value would block the event loop.
   if (typeof value === 'bigint' && (value >= BIGINT_LIMIT || value <= -BIGINT_LIMIT)) throw createKeyLengthError();

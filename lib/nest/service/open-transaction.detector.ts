@@ -40,7 +40,8 @@ export class OpenTransactionDetector {
     this.#warnedMethods.add(method);
     logWarning(
       `${method} acquires its lock inside a transaction. The lock is released before the transaction commits, so the next holder ` +
-        'will not see the writes. Put @Locked above @Transactional, or start the transaction inside the locked method.',
+        'will not see the writes. Put @Locked above @Transactional, or start the transaction inside the locked method. ' +
+        'If its caller has `transaction: true`, add the key to that caller.',
       'module-lock-in-transaction',
     );
   }

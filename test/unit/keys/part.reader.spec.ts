@@ -34,7 +34,7 @@ describe('readPart', () => {
     [null, /but was null/],
     [NaN, /but was a number that is not finite/],
     [-Infinity, /but was a number that is not finite/],
-    [['secret'], /but was an array/],
+    [['secret'], /but was an array\. To lock each element, use a key function/],
     [{ toString: () => 'secret' }, /but was object/],
     ['secret\n', /control character/],
     ['secret\0', /control character/],

@@ -10,7 +10,8 @@ import type { WarningId } from '../../../core/util/warning-catalogue.js';
 
 const INNER_LOCK =
   'wrote in its transaction under a lock that was taken after BEGIN. This is unsafe: that lock is released before COMMIT, ' +
-  "so its next holder does not see the write. Add the key to the method's own keys, or call once() outside the transaction.";
+  "so its next holder does not see the write. Add the key of that lock to the method's own keys. If once() took it, " +
+  'call once() outside the transaction.';
 const HANDLER_BYPASS =
   'shared its lease with an event handler that wrote outside the fenced transaction. This is unsafe: the write is neither ' +
   'fenced nor rolled back. Write through currentTransaction(), or await emitAsync() with `joinRepositories: true`.';

@@ -4,7 +4,7 @@ export { Repository } from 'typeorm';
 
 export class Order {
   id!: number;
-  itemId!: number;
+  itemIds!: number[];
 }
 
 export abstract class ShopService {
