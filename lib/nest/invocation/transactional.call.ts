@@ -65,20 +65,19 @@ export class TransactionalCall {
     // A call that has outlived the wait of its transaction must not continue in a new one.
     unit?.assertInTime();
     const isNested = unit?.target && unit.isOwner && !unit.isSettled;
-    // This task has outlived its method. That the transaction still waits for a `save()` must not change its result.
-    if (isNested && unit.state === 'draining' && !unit.hasJoinedMethod && !unit.acceptsQueries())
-      return this.finish(unit.waitUntilSettled().then(() => lock(this.begin(body))));
     return this.finish(isNested ? this.#runNested(unit, locker, keys, lock, body) : lock(this.begin(body)));
   }
 
   async #runNested(unit: UnitOfWork, locker: Locker, keys: Keys, lock: Lock, body: LockCallback): Promise<unknown> {
     const { name } = this.locked;
+    // This task has outlived its method. That the transaction still waits for a `save()` must not change its result.
+    const isLate = unit.state === 'draining' && !unit.hasJoinedMethod && !unit.acceptsQueries();
     let obstacle: string | undefined;
     // The transaction also waits for a call that is queued behind another one on the same key.
     unit.pending.start();
     try {
       const target = await this.#transactions.getTarget(this.dataSource, name);
-      if (unit.target?.client === target.client) {
+      if (!isLate && unit.target?.client === target.client) {
         if (unit.acceptsParts) for (const lease of unit.fenced) lease.assertHeld();
         obstacle = this.#findObstacle(unit, target, locker, keys);
         if (obstacle === undefined) {
@@ -91,6 +90,7 @@ export class TransactionalCall {
       unit.pending.end();
     }
     return await lock((held) => {
+      if (isLate) return unit.waitUntilSettled().then(() => this.begin(body)(held));
       // A call that is not awaited may get its lock after the transaction has ended.
       if (obstacle === undefined || !unit.acceptsParts) return this.begin(body)(held);
       throw new LockUsageError(

@@ -151,6 +151,16 @@ describe.each([true, false])('a transaction of TypeORM with joinRepositories: %s
     ])('%s', async (_, run) => {
       expect(await run()).toEqual([1, end === 'COMMIT' ? 1 : 0]);
     });
+
+    it('before a later call on its key', async () => {
+      await callLate(async () => {
+        const first = bank.withoutWait('c', write);
+        await setImmediate();
+        log.push(await locks.using('c', () => detached(sold)));
+        return await first;
+      });
+      expect(log).toEqual([1]);
+    });
   });
 
   it('delays ROLLBACK for a slower joined call', async () => {

@@ -232,7 +232,6 @@ export class UnitOfWork {
     return this.callbacks.settle(hasCommitted);
   }
 
-  /** Resolves after COMMIT or ROLLBACK, and before the release of the method's lock. */
   async waitUntilSettled(): Promise<void> {
     if (!this.isSettled) await new Promise<void>((resolve) => this.#onSettled.push(resolve));
   }
