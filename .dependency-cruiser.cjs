@@ -186,8 +186,8 @@ module.exports = {
     {
       name: 'sample-app-does-not-import-demos',
       severity: 'error',
-      from: { path: '^sample-app/app/' },
-      to: { path: '^sample-app/(?!app/)' },
+      from: { path: '^sample-app/(src|test)/' },
+      to: { path: '^sample-app/(?!src/)' },
     },
     {
       name: 'no-private-nest-imports',

@@ -12,8 +12,8 @@ export default {
   // reported.
   workerGracefulExitTimeout: 5_000,
   testSequencer: './test/support/jest/sequencer.mjs',
-  roots: ['<rootDir>/test'],
-  testMatch: ['**/*.spec.ts'],
+  roots: ['<rootDir>/test', '<rootDir>/sample-app'],
+  testMatch: ['**/*.spec.ts', '**/sample-app/test/*.e2e-spec.ts'],
   extensionsToTreatAsEsm: ['.ts'],
   transform: {
     '^.+\\.ts$': [

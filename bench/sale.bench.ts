@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { promisify } from 'node:util';
 import type { Benchmark, Metrics } from './support/benchmark.js';
 
-const MAIN = resolve('dist/sample-app/main.js');
+const MAIN = resolve('dist/sample-app/demos/main.js');
 
 interface SaleRun extends Record<'sold' | 'oversold' | 'duplicates' | 'errors' | 'elapsedMs' | 'p99Ms', number> {
   readonly mode: 'locked' | 'unlocked' | 'unguarded';

@@ -7,6 +7,7 @@ import { pathToFileURL } from 'node:url';
 import pMap from 'p-map';
 import { Application, createRepository } from './apps/application.mjs';
 import { APPLICATIONS } from './apps/applications.mjs';
+import { ShopApplication } from './apps/shop-application.mjs';
 import { buildForTests } from './support/build.mjs';
 import { parsePackOutput } from './support/pack-output.mjs';
 import { npm } from './support/run.mjs';
@@ -38,7 +39,8 @@ async function createSources(folder) {
 
 function createCheck(name, folder, sources, redis) {
   const recipe = APPLICATIONS[name];
-  const application = new Application(join(folder, name, 'app'), recipe);
+  const Project = recipe.shop ? ShopApplication : Application;
+  const application = new Project(join(folder, name, 'app'), recipe);
   const steps = {
     created: () => application.create(),
     'example added': () => application.addExample(redis),

@@ -1,6 +1,6 @@
 // `npm start`: installs, builds and runs a demo of the sample application.
 import './support/node-version.mjs';
-import { install } from './support/install.mjs';
+import { runBuilt } from './support/run-built.mjs';
 import { main, ScriptError } from './support/script.mjs';
 
 /** The options of all demos. */
@@ -23,10 +23,5 @@ function rejectSwallowedFlags() {
 
 await main(async () => {
   rejectSwallowedFlags();
-  install();
-  // These modules import packages that may only just have been installed.
-  const { build } = await import('./support/build.mjs');
-  const { run } = await import('./support/run.mjs');
-  await build();
-  return await run(process.execPath, ['dist/sample-app/main.js', ...process.argv.slice(2)]);
+  return await runBuilt('dist/sample-app/demos/main.js', process.argv.slice(2));
 });

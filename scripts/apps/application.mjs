@@ -7,7 +7,7 @@ import { fetchResponses } from './requests.mjs';
 
 const QUIET = ['--no-audit', '--no-fund', '--loglevel=error'];
 
-/** A user's application: a project created by `nest new`, plus the example from README.md. */
+/** A user's application: a project created by `nest new`, plus the module in `example/`. */
 export class Application {
   #folder;
   #recipe;

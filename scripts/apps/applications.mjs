@@ -7,9 +7,10 @@
  * @property {Record<string, string>} [versions] package versions that override the starter's
  * @property {string[]} [packages] additional packages to install
  * @property {boolean} [typeorm] whether to add a database and a method with a fenced transaction
- * @property {boolean} [redis] whether to use the Redis backend instead of SQLite, which README.md uses
+ * @property {boolean} [redis] whether to use the Redis backend instead of SQLite
  * @property {boolean} [bundled] whether to bundle with esbuild into one file, which runs without `node_modules`, and
  * to add a method with a parameter that esbuild renames
+ * @property {boolean} [shop] whether to copy the sample application instead of the example
  * @property {boolean} [fromGit] whether this package is installed from its git repository
  */
 
@@ -26,4 +27,5 @@ export const APPLICATIONS = {
   esbuild: { cli: 12, redis: true, bundled: true, packages: ['esbuild'] },
   'esbuild-commonjs': { cli: 11, redis: true, bundled: true, packages: ['esbuild'] },
   'git-url': { cli: 11, fromGit: true },
+  shop: { cli: 12, shop: true },
 };

@@ -22,9 +22,11 @@ async function post(port, path) {
 }
 
 /** Runs the application until `work`, which receives its port, has settled. */
-async function withProcess(main, cwd, work) {
+export async function withProcess(main, cwd, work) {
   const port = await findFreePort();
-  const child = execa(process.execPath, [main], { cwd, env: { PORT: String(port) }, all: true, reject: false });
+  // The application must use its defaults, whatever the developer's shell has set.
+  const env = { PORT: String(port), DATABASE_URL: undefined, LOCK_URL: undefined };
+  const child = execa(process.execPath, [main], { cwd, env, all: true, reject: false });
   try {
     await waitUntilListening(port, child).catch(async (error) => {
       child.kill();

@@ -1,6 +1,9 @@
 const FAULTS = 'test/faults/';
+/** The tests that users copy with the sample application. */
+const SAMPLE = ['sample-app/src/', 'sample-app/test/app.e2e-spec.ts'];
 /** The specs of `npm test`, except those in `TOO_SLOW`. It has five minutes on two cores, including the installation. */
 const QUICK = [
+  ...SAMPLE,
   'test/unit/',
   'test/mutation/',
   'test/integration/nest/',
@@ -88,6 +91,7 @@ const FULL_STAGES = {
   harness: { paths: ['test/faults/harness/'], isSerial: true },
   samples: {
     paths: [
+      ...SAMPLE,
       'test/e2e/',
       'test/faults/samples/',
       'test/faults/fleet/',

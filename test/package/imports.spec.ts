@@ -95,9 +95,9 @@ const TEST_FILES: readonly [file: string, code: string, rule: string | undefined
   ['lib/there.ts', `import { y } from './here.js'; export const x = y;`, 'no-circular'],
   ['sample-app/lib.ts', `import { x } from '../lib/core/leaf.js';`, 'sample-imports-the-package-by-name'],
   ['sample-app/fine.ts', `import { LockModule } from 'nestjs-locked'; import 'nestjs-locked/core';`, undefined],
-  ['sample-app/app/fine.ts', `export const x = 1;`, undefined],
-  ['sample-app/app/demo.ts', `import { x } from '../demos/fine.js';`, 'sample-app-does-not-import-demos'],
-  ['sample-app/demos/fine.ts', `export { x } from '../app/fine.js';`, undefined],
+  ['sample-app/src/fine.ts', `export const x = 1;`, undefined],
+  ['sample-app/src/demo.ts', `import { x } from '../demos/fine.js';`, 'sample-app-does-not-import-demos'],
+  ['sample-app/demos/fine.ts', `export { x } from '../src/fine.js';`, undefined],
 ];
 
 describe('the import rules', () => {

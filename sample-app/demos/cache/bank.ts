@@ -1,7 +1,7 @@
 import { EventEmitter, once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { setTimeout } from 'node:timers/promises';
-import type { Rates } from '../../app/rates/bank.client.js';
+import type { Rates } from './service/bank.client.js';
 import { FakeServer } from '../harness/fake-server.js';
 
 /** The bank's response time. */

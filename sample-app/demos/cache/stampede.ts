@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
-import { RatesModule } from '../../app/rates/rates.module.js';
+import { RatesModule } from './service/rates.module.js';
 import { openAdminApp } from '../harness/admin-app.js';
 import type { Variant } from '../harness/report.js';
 import { sendRequestsWithProgress, warmUp } from '../harness/requests.js';
@@ -19,7 +19,7 @@ export async function runStampede(requests: number): Promise<CacheRun[]> {
   const bank = new Bank();
   await bank.open();
   try {
-    return await withHttpProcesses('rates', { LOCK_LEASE: '10s', PARTNER_URL: bank.url }, async (urls) => [
+    return await withHttpProcesses('cache/rates', { LOCK_LEASE: '10s', PARTNER_URL: bank.url }, async (urls) => [
       await run(urls, bank, requests, 'unlocked'),
       await run(urls, bank, requests, 'locked'),
     ]);

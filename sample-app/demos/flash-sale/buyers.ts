@@ -1,4 +1,4 @@
-import type { Mode } from '../baselines/sale-mode.js';
+import type { Mode } from './sale-mode.js';
 import { sendRequests, type Timing } from '../harness/requests.js';
 
 /** Every buyer orders twice, like a user who double-clicks. The shop must reject one of the two orders. */

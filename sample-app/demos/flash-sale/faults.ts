@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
-import type { StaleWrite } from '../processes/parent.js';
-import { LEASE_MS } from '../../app/shop/shop.module.js';
+import type { StaleWrite } from '../harness/parent.js';
+import { LEASE_MS } from '../harness/storage.module.js';
 import type { SaleProgress } from './sale-progress.js';
 import type { SaleOptions } from './options.js';
 import type { Shop } from './shop.js';

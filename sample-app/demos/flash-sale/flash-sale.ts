@@ -1,9 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import { Module } from '@nestjs/common';
-import { OrdersModule } from '../../app/orders/orders.module.js';
-import type { Mode } from '../baselines/sale-mode.js';
-import { StockService } from '../../app/orders/stock.service.js';
-import { ShopModule } from '../../app/shop/shop.module.js';
+import { EventEmitterModule } from '@nestjs/event-emitter';
+import { DatabaseModule } from '../../src/database/database.module.js';
+import { OrdersModule } from '../../src/orders/orders.module.js';
+import type { Mode } from './sale-mode.js';
+import { SaleAdmin } from './sale-admin.service.js';
+import { LocksModule } from '../harness/storage.module.js';
 import { openAdminApp } from '../harness/admin-app.js';
 import { type InjectedFaults, injectFaults } from './faults.js';
 import { type BuyersReport, ORDERS_PER_BUYER, sendBuyers } from './buyers.js';
@@ -14,8 +16,8 @@ import { getTitle } from './report.js';
 import type { Run } from './run.js';
 import { Shop } from './shop.js';
 
-/** Used by the demo runner to restock before a run and to read the totals. It handles no orders. */
-@Module({ imports: [ShopModule, OrdersModule] })
+/** The demo runner's own application, which also runs the shop's migrations. */
+@Module({ imports: [LocksModule, DatabaseModule, EventEmitterModule.forRoot(), OrdersModule], providers: [SaleAdmin] })
 class AdminModule {}
 
 export async function runFlashSale(options: SaleOptions): Promise<Run[]> {
@@ -25,8 +27,8 @@ export async function runFlashSale(options: SaleOptions): Promise<Run[]> {
     try {
       const runs: Run[] = [];
       // New processes are slow, so warm them up before measuring.
-      for (const mode of getModes(options)) await warmUp(admin.get(StockService), shop.url, options, mode);
-      for (const mode of getModes(options)) runs.push(await sell(admin.get(StockService), shop, options, mode));
+      for (const mode of getModes(options)) await warmUp(admin.get(SaleAdmin), shop.url, options, mode);
+      for (const mode of getModes(options)) runs.push(await sell(admin.get(SaleAdmin), shop, options, mode));
       return runs;
     } finally {
       await shop.close();
@@ -37,19 +39,19 @@ export async function runFlashSale(options: SaleOptions): Promise<Run[]> {
 }
 
 /** Runs a small sale with a tenth of the buyers. */
-async function warmUp(stock: StockService, url: string, options: SaleOptions, mode: Mode): Promise<void> {
+async function warmUp(admin: SaleAdmin, url: string, options: SaleOptions, mode: Mode): Promise<void> {
   const sku = `warm-up-${randomUUID().slice(0, 8)}`;
   const buyers = Math.ceil(options.buyers / 10);
-  await stock.restock(sku, Math.ceil(buyers / 2));
+  await admin.createStock(sku, Math.ceil(buyers / 2));
   await sendBuyers(url, mode, sku, buyers, () => undefined);
 }
 
-async function sell(stock: StockService, shop: Shop, options: SaleOptions, mode: Mode): Promise<Run> {
+async function sell(admin: SaleAdmin, shop: Shop, options: SaleOptions, mode: Mode): Promise<Run> {
   // Each run uses a new SKU, so the database needs no cleanup.
   const sku = `sneaker-${randomUUID().slice(0, 8)}`;
-  await stock.restock(sku, options.stock);
+  await admin.createStock(sku, options.stock);
   const total = options.buyers * ORDERS_PER_BUYER;
-  const bar = startSaleProgressBar(getTitle(mode, options), total, () => stock.getTotals(sku));
+  const bar = startSaleProgressBar(getTitle(mode, options), total, () => admin.getTotals(sku));
   const progress = new SaleProgress(options.stock, total);
   let report: BuyersReport;
   let faults: InjectedFaults;
@@ -62,7 +64,8 @@ async function sell(stock: StockService, shop: Shop, options: SaleOptions, mode:
   } finally {
     await bar.stop();
   }
-  const totals = await stock.getTotals(sku);
+  await admin.finishPending(sku);
+  const totals = await admin.getTotals(sku);
   const oversold = Math.max(0, totals.sold - options.stock);
   return { mode, ...totals, oversold, ...report, ...faults };
 }

@@ -1,4 +1,4 @@
-import type { Mode } from '../baselines/sale-mode.js';
+import type { Mode } from './sale-mode.js';
 import { InvalidArgumentError, Option } from 'commander';
 import {
   integerBetween,

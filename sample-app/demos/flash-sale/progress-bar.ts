@@ -1,4 +1,4 @@
-import type { SaleTotals } from '../../app/orders/stock.service.js';
+import type { SaleTotals } from './sale-admin.service.js';
 import { type Figures, type ProgressBar, startProgressBar } from '../harness/progress-bar.js';
 
 export interface SaleProgressBar extends ProgressBar {

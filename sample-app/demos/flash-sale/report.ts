@@ -1,4 +1,4 @@
-import type { Mode } from '../baselines/sale-mode.js';
+import type { Mode } from './sale-mode.js';
 import { type Report, formatRunTable, TITLES, formatSummary } from '../harness/report.js';
 import { formatCount } from '../harness/table.js';
 import type { SaleOptions } from './options.js';

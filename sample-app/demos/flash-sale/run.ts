@@ -1,4 +1,4 @@
-import type { Mode } from '../baselines/sale-mode.js';
+import type { Mode } from './sale-mode.js';
 import type { InjectedFaults } from './faults.js';
 import type { BuyersReport } from './buyers.js';
 

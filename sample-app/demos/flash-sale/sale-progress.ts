@@ -26,7 +26,7 @@ export class SaleProgress {
     return this.ended;
   }
 
-  /** Resolves to `true` when the sale waitForPercent the percentage, or to `false` if the sale ends first. */
+  /** Resolves to `true` when the sale reaches the percentage, or to `false` if the sale ends first. */
   waitForPercent(percent: number): Promise<boolean> {
     if (this.ended) return Promise.resolve(false);
     if (this.percent >= percent) return Promise.resolve(true);

@@ -3,13 +3,13 @@ import { PausableProcess } from '../harness/pausable-process.js';
 type Role = 'gateway' | 'worker';
 
 /** One process of the shop: the gateway or an order worker, listening on `port`. */
-export class ShopProcess extends PausableProcess<Role> {
+export class ShopProcess extends PausableProcess {
   private constructor(
-    role: Role,
+    private readonly role: Role,
     readonly port: number,
     env: Record<string, string>,
   ) {
-    super(role, { ...env, PORT: String(port) });
+    super(`flash-sale/${role}`, { ...env, PORT: String(port) });
   }
 
   static start(role: Role, port: number, env: Record<string, string> = {}): ShopProcess {

@@ -1,4 +1,4 @@
-import type { StaleWrite } from '../processes/parent.js';
+import type { StaleWrite } from '../harness/parent.js';
 import { freePorts } from './free-ports.js';
 import { ShopProcess } from './shop-process.js';
 

@@ -1,5 +1,5 @@
-import { resolve } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { getSqliteFile } from '../../src/configuration.js';
 
 /** Creates a demo's argument parser. It exits with code 2 on an invalid argument, and with 0 after `--help`. */
 export function createCommand(name: string, description: string): Command {
@@ -58,12 +58,7 @@ export function checkLock(program: Command, lock: string | undefined, fix = 'Use
  * drivers do not see each other's file locks.
  */
 export function checkFiles(program: Command, options: { readonly lock?: string; readonly database?: string }): void {
-  const lockFile = getSqlitePath(options.lock);
-  if (lockFile === undefined || lockFile !== getSqlitePath(options.database)) return;
+  const lockFile = getSqliteFile(options.lock);
+  if (lockFile === undefined || lockFile !== getSqliteFile(options.database)) return;
   program.error('error: --lock and --database must use different SQLite files.');
-}
-
-function getSqlitePath(url: string | undefined): string | undefined {
-  const [, path] = /^sqlite:(?:\/\/)?([^?]+)/.exec(url ?? '') ?? [];
-  return path && resolve(path);
 }

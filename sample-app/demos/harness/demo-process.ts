@@ -1,20 +1,20 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
-import type { ProcessStatus } from '../processes/parent.js';
+import type { ProcessStatus } from './parent.js';
 
 /** The time allowed for a graceful shutdown, after which the process is killed. */
 const SHUTDOWN_TIMEOUT_MS = 10_000;
 
-/** A child process that runs `processes/<role>.main.ts`. */
-export class DemoProcess<Role extends string> {
+/** A child process that runs `<entry>.main.ts`. The entry is a path in `demos`, such as `cache/rates`. */
+export class DemoProcess {
   protected readonly child: ChildProcess;
 
   /** Starts the process. Its output goes to stderr, because stdout is reserved for the demo's result. */
   constructor(
-    protected readonly role: Role,
+    private readonly entry: string,
     env: Record<string, string>,
   ) {
-    this.child = fork(new URL(`../processes/${role}.main.js`, import.meta.url), {
+    this.child = fork(new URL(`../${entry}.main.js`, import.meta.url), {
       env: { ...process.env, ...env },
       stdio: ['ignore', 2, 2, 'ipc'],
     });
@@ -44,7 +44,7 @@ export class DemoProcess<Role extends string> {
         const statuses = expected.map((status) => `"${status}"`).join(' or ');
         reject(
           new Error(
-            `The ${this.role} process exited with ${cause} before it reported ${statuses}. See its output above.`,
+            `The ${this.entry} process exited with ${cause} before it reported ${statuses}. See its output above.`,
           ),
         );
       };

@@ -5,12 +5,12 @@ import { withProcesses } from './with-processes.js';
 const PROCESS_COUNT = 4;
 
 /** A child process that serves HTTP on a free port. */
-class HttpProcess extends DemoProcess<string> {
+class HttpProcess extends DemoProcess {
   /** The base URL, available once `ready()` has resolved. */
   url = '';
 
-  constructor(role: string, env: Record<string, string>) {
-    super(role, { ...env, PORT: '0' });
+  constructor(entry: string, env: Record<string, string>) {
+    super(entry, { ...env, PORT: '0' });
     this.child.on('message', (message: { readonly url?: string } | string) => {
       if (typeof message === 'object' && message.url !== undefined) this.url = message.url;
     });
@@ -22,12 +22,12 @@ export function getVariantPath(variant: Variant, path: string): string {
   return variant === 'locked' ? path : `/unlocked${path}`;
 }
 
-/** Starts four processes of the role, calls `work` with their URLs, and then stops them. */
+/** Starts four processes of the entry, calls `work` with their URLs, and then stops them. */
 export async function withHttpProcesses<T>(
-  role: string,
+  entry: string,
   env: Record<string, string>,
   work: (urls: readonly string[]) => Promise<T>,
 ): Promise<T> {
-  const children = Array.from({ length: PROCESS_COUNT }, () => new HttpProcess(role, env));
+  const children = Array.from({ length: PROCESS_COUNT }, () => new HttpProcess(entry, env));
   return await withProcesses(children, () => work(children.map(({ url }) => url)));
 }

@@ -1,11 +1,11 @@
-import type { StaleWrite } from '../processes/parent.js';
+import type { StaleWrite } from './parent.js';
 import { DemoProcess } from './demo-process.js';
 
 /** A process reports "paused" just before it stops itself, so the first SIGCONT may arrive too early. */
 const RESUME_RETRY_MS = 50;
 
 /** A child process that has a `PauseSubscriber`. */
-export class PausableProcess<Role extends string> extends DemoProcess<Role> {
+export class PausableProcess extends DemoProcess {
   private staleWrite: Promise<StaleWrite> | undefined;
 
   /** Makes the process pause just before its next transaction begins, and resolves when it has paused. */

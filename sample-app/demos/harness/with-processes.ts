@@ -1,7 +1,7 @@
 import type { DemoProcess } from './demo-process.js';
 
 /** Calls `work` when all processes are ready. Stops them afterwards, even if `work` fails. */
-export async function withProcesses<T>(children: readonly DemoProcess<string>[], work: () => Promise<T>): Promise<T> {
+export async function withProcesses<T>(children: readonly DemoProcess[], work: () => Promise<T>): Promise<T> {
   const kill = (): void => {
     for (const child of children) child.kill();
   };

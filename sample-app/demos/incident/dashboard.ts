@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import { NestFactory } from '@nestjs/core';
-import { AdminModule } from '../../app/admin/admin.module.js';
+import { AdminModule } from './service/admin.module.js';
 import { type Scene, startHungRequest } from './incident.js';
 import type { Instance } from './instance.js';
 import { printEvent, printStep } from './narration.js';

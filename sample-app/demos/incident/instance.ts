@@ -5,7 +5,7 @@ import { printEvent } from './narration.js';
 export const PAYOUT_PATH = '/accounts/a/payouts';
 
 /** A process that serves payouts over HTTP. */
-export class Instance extends DemoProcess<'payouts'> {
+export class Instance extends DemoProcess {
   /** The warnings and errors that the process has logged. */
   readonly logLines: string[] = [];
   private url = '';
@@ -14,7 +14,7 @@ export class Instance extends DemoProcess<'payouts'> {
     readonly name: string,
     bankUrl: string,
   ) {
-    super('payouts', { INSTANCE: name, PORT: '0', LOCK_LEASE: '10s', PARTNER_URL: bankUrl });
+    super('incident/payouts', { INSTANCE: name, PORT: '0', LOCK_LEASE: '10s', PARTNER_URL: bankUrl });
     this.child.on('message', (message: { readonly url?: string; readonly logged?: string } | string) => {
       if (typeof message === 'string') return;
       if (message.url !== undefined) this.url = message.url;

@@ -1,4 +1,4 @@
-import type { TickMessage } from '../processes/tick.message.js';
+import type { TickMessage } from './tick.message.js';
 import { Instance } from './instance.js';
 
 /** The clock offset of each instance, in ms. */

@@ -1,15 +1,15 @@
 import { setTimeout } from 'node:timers/promises';
-import type { TickMessage } from '../processes/tick.message.js';
+import type { TickMessage } from './tick.message.js';
 import { DemoProcess } from '../harness/demo-process.js';
 
 /** A child process that runs the scheduled jobs. */
-export class Instance extends DemoProcess<'reports'> {
+export class Instance extends DemoProcess {
   constructor(
     readonly number: number,
     private readonly clockAheadMs: number,
     private readonly onMessage: (from: Instance, message: TickMessage) => void,
   ) {
-    super('reports', { CLOCK_AHEAD_MS: String(clockAheadMs) });
+    super('jobs/reports', { CLOCK_AHEAD_MS: String(clockAheadMs) });
     this.child.on('message', (message: TickMessage | string) => {
       if (typeof message === 'object') onMessage(this, message);
     });

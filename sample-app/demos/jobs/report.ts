@@ -1,4 +1,4 @@
-import type { Variant } from '../../app/reports/report.entity.js';
+import type { Variant } from './service/report.entity.js';
 import { formatTable } from '../harness/table.js';
 import { isDoneOnce, type Results } from './result.js';
 

@@ -1,4 +1,4 @@
-import type { Variant } from '../../app/reports/report.entity.js';
+import type { Variant } from './service/report.entity.js';
 
 /** The tick counts of one job variant, as printed by `--json`. */
 export interface Result {

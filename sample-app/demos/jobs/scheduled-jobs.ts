@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
-import { ReportsModule } from '../../app/reports/reports.module.js';
-import { ReportsService } from '../../app/reports/reports.service.js';
-import { PERIOD_MS } from '../baselines/nearest-tick.js';
+import { ReportsModule } from './service/reports.module.js';
+import { ReportsService } from './service/reports.service.js';
+import { PERIOD_MS } from './nearest-tick.js';
 import { openAdminApp } from '../harness/admin-app.js';
 import { FaultInjector } from './fault-injector.js';
 import { TickTracker } from './tick-tracker.js';

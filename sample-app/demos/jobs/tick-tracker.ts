@@ -1,5 +1,5 @@
-import type { TickMessage } from '../processes/tick.message.js';
-import { PERIOD_MS } from '../baselines/nearest-tick.js';
+import type { TickMessage } from './tick.message.js';
+import { PERIOD_MS } from './nearest-tick.js';
 import type { FaultInjector } from './fault-injector.js';
 import type { Instance } from './instance.js';
 import { log, formatTime } from '../harness/log.js';

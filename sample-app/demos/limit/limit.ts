@@ -1,4 +1,4 @@
-import { QuotesModule } from '../../app/quotes/quotes.module.js';
+import { QuotesModule } from './service/quotes.module.js';
 import { openApp } from '../harness/admin-app.js';
 import { TITLES, type Variant } from '../harness/report.js';
 import { sendRequestsWithProgress, warmUp } from '../harness/requests.js';
@@ -16,7 +16,7 @@ export async function runLimitDemo(requests: number): Promise<LimitRun[]> {
   const partner = new PartnerApi();
   await partner.open();
   try {
-    return await withHttpProcesses('quotes', { LOCK_LEASE: '10s', PARTNER_URL: partner.url }, async (urls) => {
+    return await withHttpProcesses('limit/quotes', { LOCK_LEASE: '10s', PARTNER_URL: partner.url }, async (urls) => {
       await warmUp(urls, getVariantPath('unlocked', '/quotes/warm-up/0'), 200);
       return [
         await requestQuotes(urls, partner, requests, 'unlocked'),

@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http';
 import { setTimeout } from 'node:timers/promises';
-import type { Quote } from '../../app/quotes/partner.client.js';
+import type { Quote } from './service/partner.client.js';
 import { FakeServer } from '../harness/fake-server.js';
 
 /** The maximum number of concurrent requests per account. */

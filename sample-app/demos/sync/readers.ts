@@ -1,4 +1,4 @@
-import type { Catalog } from '../../app/catalog/products.service.js';
+import type { Catalog } from './service/products.service.js';
 
 /** Collects statistics about the catalog reads of one run. */
 export class ReadStats {

@@ -1,4 +1,4 @@
-import { CatalogModule } from '../../app/catalog/catalog.module.js';
+import { CatalogModule } from './service/catalog.module.js';
 import { openAdminApp } from '../harness/admin-app.js';
 import { TITLES, type Variant } from '../harness/report.js';
 import { sendRequestsWithProgress, warmUp } from '../harness/requests.js';
@@ -11,7 +11,7 @@ import type { SyncRun } from './report.js';
 export async function runSyncDemo(reads: number): Promise<SyncRun[]> {
   const admin = await openAdminApp(CatalogModule);
   await admin.close();
-  return await withHttpProcesses('catalog', { LOCK_LEASE: '10s' }, async (urls) => [
+  return await withHttpProcesses('sync/catalog', { LOCK_LEASE: '10s' }, async (urls) => [
     await readAndRebuild(urls, reads, 'unlocked'),
     await readAndRebuild(urls, reads, 'locked'),
   ]);

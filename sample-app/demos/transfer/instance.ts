@@ -1,5 +1,5 @@
-import type { TransferReply, Transfer } from '../processes/transfer.message.js';
-import type { StaleWrite } from '../processes/parent.js';
+import type { TransferReply, Transfer } from './transfer.message.js';
+import type { StaleWrite } from '../harness/parent.js';
 import { PausableProcess } from '../harness/pausable-process.js';
 
 export type TransferResult = Omit<TransferReply, 'number'>;
@@ -14,11 +14,11 @@ interface PendingTransfer {
 }
 
 /** A child process that performs transfers. */
-export class Instance extends PausableProcess<'accounts'> {
+export class Instance extends PausableProcess {
   private readonly pending = new Map<number, PendingTransfer>();
 
   constructor() {
-    super('accounts', {});
+    super('transfer/accounts', {});
     this.child.on('message', (message: TransferReply | string) => {
       if (typeof message === 'object') this.handleReply(message);
     });

@@ -1,5 +1,5 @@
-import type { Variant } from '../processes/transfer.message.js';
-import type { StaleWrite } from '../processes/parent.js';
+import type { Variant } from './transfer.message.js';
+import type { StaleWrite } from '../harness/parent.js';
 
 /** The result of one run, as printed by `--json`. */
 export interface Run {

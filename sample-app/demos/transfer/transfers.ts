@@ -1,7 +1,7 @@
 import { randomInt, randomUUID } from 'node:crypto';
-import { AccountsModule } from '../../app/accounts/accounts.module.js';
-import { AccountsService } from '../../app/accounts/accounts.service.js';
-import type { Transfer, Variant } from '../processes/transfer.message.js';
+import { AccountsModule } from './service/accounts.module.js';
+import { AccountsService } from './service/accounts.service.js';
+import type { Transfer, Variant } from './transfer.message.js';
 import { openAdminApp } from '../harness/admin-app.js';
 import { startProgressBar } from '../harness/progress-bar.js';
 import { TITLES } from '../harness/report.js';

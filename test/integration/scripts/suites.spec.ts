@@ -31,7 +31,7 @@ describe('the stages of the test commands', () => {
   }, 120_000);
 
   it('name only files and folders that exist', () => {
-    const paths = JSON.stringify(SUITES).match(/\btest\/[\w./-]*/g) ?? [];
+    const paths = JSON.stringify(SUITES).match(/\b(sample-app|test)\/[\w./-]*/g) ?? [];
     expect(paths).toContain('test/unit/');
     expect(paths.filter((path) => !existsSync(path))).toEqual([]);
   });

@@ -10,10 +10,10 @@ export interface SaleTotals {
   readonly left: number;
 }
 
-/** Excludes the item that the sample app sells first to warm up its processes. */
-const NOT_WARM_UP = `sku NOT LIKE 'warm-up-%'`;
+/** Excludes the shop's lamps, and the item that the demo sells first to warm up its processes. */
+const IS_ON_SALE = `sku LIKE 'sneaker-%'`;
 const SELECT_TOTALS = `SELECT count(*) AS sold, count(*) - count(DISTINCT buyer) AS duplicates,
-  (SELECT remaining FROM flash_sale_stock WHERE ${NOT_WARM_UP}) AS remaining FROM flash_sale_orders WHERE ${NOT_WARM_UP}`;
+  (SELECT remaining FROM shop_stock WHERE ${IS_ON_SALE}) AS remaining FROM shop_orders WHERE ${IS_ON_SALE} AND status = 'paid'`;
 
 /** The database in which a sale stores its orders. */
 export class ShopDatabase {

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
 /** The program behind `npm start`. */
-export const SAMPLE_MAIN = fileURLToPath(new URL('../../../dist/sample-app/main.js', import.meta.url));
+export const SAMPLE_MAIN = fileURLToPath(new URL('../../../dist/sample-app/demos/main.js', import.meta.url));
 
 /** A sale with a few hundred buyers takes ten seconds. After this timeout, it is considered hung. */
 export const SALE_TIMEOUT_MS = 150_000;

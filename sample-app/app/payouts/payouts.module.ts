@@ -1,7 +1,0 @@
-import { Module } from '@nestjs/common';
-import { LocksModule } from '../shop/shop.module.js';
-import { PayoutsController } from './payouts.controller.js';
-import { PayoutsService } from './payouts.service.js';
-
-@Module({ imports: [LocksModule], controllers: [PayoutsController], providers: [PayoutsService] })
-export class PayoutsModule {}

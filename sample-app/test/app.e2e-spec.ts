@@ -1,0 +1,51 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { INestApplication } from '@nestjs/common';
+import { Test } from '@nestjs/testing';
+import request from 'supertest';
+import { AppModule } from '../src/app.module.js';
+import { startWorker } from '../src/start-worker.js';
+
+describe('POST /orders', () => {
+  let folder: string;
+  let app: INestApplication;
+  let url: string;
+
+  // Each test has a new database with 100 lamps. The locks are in memory, but the transactions are real.
+  beforeEach(async () => {
+    folder = await mkdtemp(join(tmpdir(), 'shop-'));
+    process.env['DATABASE_URL'] = `sqlite:${join(folder, 'shop.db')}`;
+    process.env['LOCK_URL'] = 'memory:';
+    const module = await Test.createTestingModule({ imports: [AppModule] }).compile();
+    app = module.createNestApplication();
+    await startWorker(app);
+    await app.listen(0, '127.0.0.1');
+    url = await app.getUrl();
+  });
+
+  afterEach(async () => {
+    await app.close();
+    await rm(folder, { recursive: true, force: true });
+  });
+
+  const order = (requestId: string, buyer: string) =>
+    request(url).post('/orders').send({ requestId, buyer, sku: 'lamp' });
+
+  it('sells 100 lamps to 120 concurrent buyers', async () => {
+    const responses = await Promise.all(Array.from({ length: 120 }, (_, i) => order(`order-${i}`, `buyer-${i}`)));
+
+    expect(responses.filter(({ status }) => status === 201)).toHaveLength(100);
+    expect(responses.filter(({ status }) => status === 409)).toHaveLength(20);
+  }, 30_000);
+
+  it("confirms a repeated request, but rejects the buyer's second order", async () => {
+    await order('first', 'ada').expect(201, { outcome: 'sold' });
+    await order('first', 'ada').expect(201, { outcome: 'sold' });
+    await order('second', 'ada').expect(409, /one per buyer/);
+  });
+
+  it('rejects an invalid order', async () => {
+    await order('first', '').expect(400, /buyer must be/);
+  });
+});

@@ -1,0 +1,10 @@
+// `npm run start:shop`: installs, builds and starts the sample application.
+import './support/node-version.mjs';
+import { runBuilt } from './support/run-built.mjs';
+import { main, ScriptError } from './support/script.mjs';
+
+await main(async () => {
+  if (process.argv.length > 2)
+    throw new ScriptError('The shop takes no arguments. Set PORT, DATABASE_URL or LOCK_URL in the environment.', 2);
+  return await runBuilt('dist/sample-app/src/main.js');
+});
