@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import type { StaleWrite } from '../harness/parent.js';
-import { LEASE_MS } from '../harness/storage.module.js';
+import { LEASE_MS } from '../harness/locks.module.js';
 import type { SaleProgress } from './sale-progress.js';
 import type { SaleOptions } from './options.js';
 import type { Shop } from './shop.js';

@@ -5,7 +5,7 @@ import { DatabaseModule } from '../../src/database/database.module.js';
 import { OrdersModule } from '../../src/orders/orders.module.js';
 import type { Mode } from './sale-mode.js';
 import { SaleAdmin } from './sale-admin.service.js';
-import { LocksModule } from '../harness/storage.module.js';
+import { LocksModule } from '../harness/locks.module.js';
 import { openAdminApp } from '../harness/admin-app.js';
 import { type InjectedFaults, injectFaults } from './faults.js';
 import { type BuyersReport, ORDERS_PER_BUYER, sendBuyers } from './buyers.js';

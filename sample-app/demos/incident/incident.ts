@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import { type HolderInfo, type LockInfo, LockService } from 'nestjs-locked';
-import { LocksModule } from '../harness/storage.module.js';
+import { LocksModule } from '../harness/locks.module.js';
 import { openApp } from '../harness/admin-app.js';
 import { formatTable, type Row } from '../harness/table.js';
 import { withProcesses } from '../harness/with-processes.js';

@@ -1,5 +1,5 @@
 import type { TickMessage } from './tick.message.js';
-import { LEASE_MS } from '../harness/storage.module.js';
+import { LEASE_MS } from '../harness/locks.module.js';
 import type { Fleet } from './fleet.js';
 import type { Instance } from './instance.js';
 import { getVariantName } from './report.js';

@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Transfer } from './transfer.message.js';
 import type { StaleWrite } from '../harness/parent.js';
-import { LEASE_MS } from '../harness/storage.module.js';
+import { LEASE_MS } from '../harness/locks.module.js';
 import { type TransferResult, Instance } from './instance.js';
 
 /** The number of concurrent transfers per instance. */

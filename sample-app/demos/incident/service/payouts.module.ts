@@ -1,5 +1,5 @@
 import { Module } from '@nestjs/common';
-import { LocksModule } from '../../harness/storage.module.js';
+import { LocksModule } from '../../harness/locks.module.js';
 import { PayoutsController } from './payouts.controller.js';
 import { PayoutsService } from './payouts.service.js';
 

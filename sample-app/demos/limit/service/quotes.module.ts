@@ -1,5 +1,5 @@
 import { Module } from '@nestjs/common';
-import { LocksModule } from '../../harness/storage.module.js';
+import { LocksModule } from '../../harness/locks.module.js';
 import { PartnerClient } from './partner.client.js';
 import { QuotesController } from './quotes.controller.js';
 import { QuotesService } from './quotes.service.js';
