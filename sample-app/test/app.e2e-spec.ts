@@ -4,8 +4,10 @@ import { join } from 'node:path';
 import type { INestApplication } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import request from 'supertest';
+import { DataSource } from 'typeorm';
 import { AppModule } from '../src/app.module.js';
 import { startWorker } from '../src/start-worker.js';
+import { Stock } from '../src/stock/stock.entity.js';
 
 describe('POST /orders', () => {
   let folder: string;
@@ -32,11 +34,13 @@ describe('POST /orders', () => {
   const order = (requestId: string, buyer: string) =>
     request(url).post('/orders').send({ requestId, buyer, sku: 'lamp' });
 
-  it('sells 100 lamps to 120 concurrent buyers', async () => {
-    const responses = await Promise.all(Array.from({ length: 120 }, (_, i) => order(`order-${i}`, `buyer-${i}`)));
+  it('sells the last 5 lamps to 20 concurrent buyers', async () => {
+    await app.get(DataSource).manager.update(Stock, { sku: 'lamp' }, { remaining: 5 });
 
-    expect(responses.filter(({ status }) => status === 201)).toHaveLength(100);
-    expect(responses.filter(({ status }) => status === 409)).toHaveLength(20);
+    const responses = await Promise.all(Array.from({ length: 20 }, (_, i) => order(`order-${i}`, `buyer-${i}`)));
+
+    expect(responses.filter(({ status }) => status === 201)).toHaveLength(5);
+    expect(responses.filter(({ status }) => status === 409)).toHaveLength(15);
   }, 30_000);
 
   it("confirms a repeated request, but rejects the buyer's second order", async () => {

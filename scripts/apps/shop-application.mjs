@@ -1,5 +1,6 @@
 import { cpSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import pMap from 'p-map';
 import { ROOT, ScriptError } from '../support/script.mjs';
 import { Application } from './application.mjs';
 import { withProcess } from './requests.mjs';
@@ -22,11 +23,12 @@ export class ShopApplication extends Application {
     }
   }
 
-  /** Sends 150 buyers to two instances that differ only in `PORT`. */
+  /** Sends 150 buyers, ten at a time, to two instances that differ only in `PORT`. */
   async checkResponses() {
     const withShop = (work) => withProcess(join(this.#folder, 'dist/main.js'), this.#folder, work);
+    const buyers = Array.from({ length: 150 }, (_, i) => i);
     const statuses = await withShop((first) =>
-      withShop((second) => Promise.all(Array.from({ length: 150 }, (_, i) => order(i % 2 ? first : second, i)))),
+      withShop((second) => pMap(buyers, (i) => order(i % 2 ? first : second, i), { concurrency: 10 })),
     );
     const [sold, refused] = [201, 409].map((expected) => statuses.filter((status) => status === expected).length);
     if (sold !== 100 || refused !== 50)

@@ -1,4 +1,3 @@
-// src/seats.controller.ts
 import { Controller, Param, Post } from '@nestjs/common';
 import { SeatsService } from './seats.service.js';
 

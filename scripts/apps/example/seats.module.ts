@@ -1,4 +1,3 @@
-// src/seats.module.ts
 import { Module } from '@nestjs/common';
 import { LockModule } from 'nestjs-locked';
 import { SeatsController } from './seats.controller.js';

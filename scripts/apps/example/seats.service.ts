@@ -1,4 +1,3 @@
-// src/seats.service.ts
 import { appendFile, readFile } from 'node:fs/promises';
 import { Injectable } from '@nestjs/common';
 import { Locked } from 'nestjs-locked';
