@@ -18,15 +18,19 @@ export function createAbortCheck(): <T>(session: ClientSession, work: () => Prom
   return async (session, work) => {
     if (abortedRuns >= MAX_ABORTED_RUNS) throw createAbortedError();
     abortedSessions.delete(session);
-    const undo = intercept(session, 'abortTransaction', async ([options], abort) => {
+    const undoAbort = intercept(session, 'abortTransaction', async ([options], abort) => {
       // For a task of an earlier run, `abort` rejects.
       if (!isLateTask(session)) abortedSessions.add(session);
       await abort(options);
       // Outside a transaction, the callback's later writes would commit.
       session.startTransaction();
     });
+    // The transaction that follows an abort has neither the earlier writes nor the fencing check.
+    const undoCommit = intercept(session, 'commitTransaction', (args, commit) =>
+      abortedSessions.has(session) ? Promise.reject(createAbortedError()) : commit(...args),
+    );
     try {
-      const result = await work().finally(undo);
+      const result = await work().finally(undoAbort).finally(undoCommit);
       if (abortedSessions.has(session) && session.inTransaction()) await session.abortTransaction();
       abortedRuns++; // Another run follows only if the commit finds the transaction aborted.
       return result;

@@ -1,6 +1,7 @@
 import type { ClientSession, Collection, Db } from 'mongodb';
 import * as fencing from '../../../../lib/fencing/index.js';
 import { fencedTransaction } from '../../../../lib/fencing/clients/mongodb/fenced.transaction.js';
+import { afterCommit } from '../../../../lib/index.js';
 import { captureWarnings } from '../../../support/capture-warnings.js';
 import { MongodbReplicaSet } from '../../../support/servers/mongodb-replica-set.js';
 import { Gate } from '../../nest/gate.js';
@@ -35,6 +36,18 @@ describe.each(['the driver', 'Mongoose'])('a callback that ends its transaction,
     if (name === 'the driver') expect(await aborting).toBe('declined');
     else await expect(aborting).rejects.toMatchObject(CANNOT_COMMIT);
     expect(await fixture.remaining()).toBe(10);
+  });
+
+  it('refuses commitTransaction() after abortTransaction(), and runs no callback of afterCommit()', async () => {
+    let hasRun = false;
+    const committing = run(async (session) => {
+      afterCommit(() => (hasRun = true));
+      await session.abortTransaction();
+      await sell(session);
+      await session.commitTransaction();
+    });
+    await expect(committing).rejects.toMatchObject(CANNOT_COMMIT);
+    expect([hasRun, await fixture.remaining()]).toEqual([false, 10]);
   });
 
   it('rethrows the error that follows abortTransaction()', async () => {
