@@ -14,7 +14,7 @@ async function bootstrap(): Promise<void> {
   // The shop has no authentication, so it accepts only local connections.
   await app.listen(app.get(ConfigService).getOrThrow<number>('PORT'), '127.0.0.1');
 
-  const body = JSON.stringify({ requestId: 'order-1', buyer: 'ada', sku: 'lamp' });
+  const body = JSON.stringify({ requestId: 'order-1', buyer: 'first-buyer', sku: 'lamp' });
   const command = `curl -X POST ${await app.getUrl()}/orders -H 'content-type: application/json' -d '${body}'`;
   logger.log(`The shop is open. Buy a lamp:\n\n${command}\n`);
 }

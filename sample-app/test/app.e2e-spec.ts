@@ -44,9 +44,9 @@ describe('POST /orders', () => {
   }, 30_000);
 
   it("confirms a repeated request, but rejects the buyer's second order", async () => {
-    await order('first', 'ada').expect(201, { outcome: 'sold' });
-    await order('first', 'ada').expect(201, { outcome: 'sold' });
-    await order('second', 'ada').expect(409, /one per buyer/);
+    await order('first', 'first-buyer').expect(201, { outcome: 'sold' });
+    await order('first', 'first-buyer').expect(201, { outcome: 'sold' });
+    await order('second', 'first-buyer').expect(409, /one per buyer/);
   });
 
   it('rejects an invalid order', async () => {

@@ -17,7 +17,7 @@ import { startWorker } from '../../sample-app/src/start-worker.js';
 import { Stock } from '../../sample-app/src/stock/stock.entity.js';
 import { pollUntil } from '../support/timing/poll-until.js';
 
-const ORDER = { requestId: 'r1', buyer: 'ada', sku: 'lamp' };
+const ORDER = { requestId: 'r1', buyer: 'first-buyer', sku: 'lamp' };
 
 describe("the sample's orders", () => {
   let folder: string;
@@ -75,8 +75,8 @@ describe("the sample's orders", () => {
     await manager().update(Stock, { sku: 'lamp' }, { remaining: 1 });
     await Promise.all([post().expect(201), post().expect(201)]);
     await post({ requestId: 'r2' }).expect(409, /one per buyer/);
-    await post({ buyer: 'bob' }).expect(409, /request ID in use/);
-    await post({ requestId: 'r3', buyer: 'bob' }).expect(409, /sold out/);
+    await post({ buyer: 'second-buyer' }).expect(409, /request ID in use/);
+    await post({ requestId: 'r3', buyer: 'second-buyer' }).expect(409, /sold out/);
 
     expect(charge).toHaveBeenCalledTimes(1);
     expect(await readState()).toEqual({ left: 0, orders: ['paid'], announced: ['r1'] });

@@ -73,7 +73,7 @@ describe('npm run start:shop', () => {
       const env = await startStorage(database, locks);
       const shops = await Promise.all([startShop(env), startShop(env)]);
       await shops[0].post(shops[0].body).expect(201, { outcome: 'sold' });
-      await shops[1].post({ requestId: 'a', buyer: 'bob', sku: 'LAMP' }).expect(409, /unknown SKU/);
+      await shops[1].post({ requestId: 'a', buyer: 'second-buyer', sku: 'LAMP' }).expect(409, /unknown SKU/);
       await shops[1].post({ requestId: 'b', buyer: 'declined', sku: 'lamp' }).expect(409, /payment declined/);
 
       // Each of 150 buyers orders from both instances at once.
@@ -92,7 +92,7 @@ describe('npm run start:shop', () => {
       expect(output).not.toMatch(/ERROR|LockWarning/);
 
       const restarted = await startShop(env);
-      await restarted.post({ requestId: 'c', buyer: 'bob', sku: 'lamp' }).expect(409, /sold out/);
+      await restarted.post({ requestId: 'c', buyer: 'second-buyer', sku: 'lamp' }).expect(409, /sold out/);
       await restarted.post(restarted.body).expect(201);
     },
     TIMEOUT_MS,
