@@ -1,5 +1,6 @@
 import { Model } from 'sequelize';
 
 export class Item extends Model<{ id: number; stock: number }> {
+  declare id: number;
   declare stock: number;
 }
