@@ -29,7 +29,7 @@ function load(name: string, ...packages: string[]): PlanEntry {
   return { ...entry(name, '', ...packages), seconds: 20 };
 }
 
-/** The two short Redis benchmarks vary most, so they have three runs. */
+/** The two short Redis benchmarks have three runs. */
 export const PLAN: readonly PlanEntry[] = [
   // Sequential latency varies most between rounds, so its range needs more of them.
   { ...entry('redis-new-keys', '', 'ioredis', '@verrou/core'), runs: 3, rounds: 5 },

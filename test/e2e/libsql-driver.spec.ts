@@ -68,6 +68,13 @@ describe("the sample's SQLite driver", () => {
     expect(readCommitted()).toEqual(['chair', 1, 'lamp', 100]);
   });
 
+  it('flushes each commit to disk', async () => {
+    await source.initialize();
+
+    const FULL = 2;
+    expect(await source.query('PRAGMA synchronous')).toEqual([{ synchronous: FULL }]);
+  });
+
   it('switches to WAL although another connection has locked the file at first', async () => {
     other.exec('BEGIN EXCLUSIVE');
     // Much longer than the busy timeout.

@@ -13,7 +13,8 @@ import { LocksModule } from './locks.module.js';
     TypeOrmModule.forRootAsync({
       inject: [ConfigService],
       useFactory: (config: ConfigService<Environment, true>) => ({
-        ...createDataSourceOptions(config.get('DATABASE_URL')),
+        // The data of a demo need not survive a power failure.
+        ...createDataSourceOptions(config.get('DATABASE_URL'), 'NORMAL'),
         autoLoadEntities: true,
         retryAttempts: 0,
         // The demo runner runs this migration before a demo starts.

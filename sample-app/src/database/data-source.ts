@@ -5,8 +5,12 @@ import { isBusy, LibsqlDriver } from './libsql.driver.js';
 
 const OPEN_TIMEOUT_MS = 10_000;
 
-/** Returns the TypeORM options for a database server, or for a SQLite file that several processes share. */
-export function createDataSourceOptions(url: string): DataSourceOptions {
+/**
+ * Returns the TypeORM options for a database server, or for a SQLite file that several processes share.
+ *
+ * @param synchronous With `NORMAL`, SQLite commits faster, but a power failure can lose the latest commits.
+ */
+export function createDataSourceOptions(url: string, synchronous: 'FULL' | 'NORMAL' = 'FULL'): DataSourceOptions {
   const file = getSqliteFile(url);
   if (!file) {
     if (url.startsWith('postgres')) return { type: 'postgres', url };
@@ -16,7 +20,7 @@ export function createDataSourceOptions(url: string): DataSourceOptions {
     type: 'better-sqlite3',
     driver: LibsqlDriver,
     database: file,
-    prepareDatabase: enableWal,
+    prepareDatabase: (connection: LibsqlDriver) => enableWal(connection, synchronous),
     // The busy timeout, in ms. It is short because SQLite blocks the event loop while it waits. Methods with
     // `transaction: true` wait asynchronously instead, and other writes fail with SQLITE_BUSY.
     timeout: 5,
@@ -24,13 +28,12 @@ export function createDataSourceOptions(url: string): DataSourceOptions {
 }
 
 /** Unlike TypeORM's `enableWAL`, this waits for another process that is opening the file at the same time. */
-async function enableWal(connection: LibsqlDriver): Promise<void> {
+async function enableWal(connection: LibsqlDriver, synchronous: string): Promise<void> {
   const deadline = performance.now() + OPEN_TIMEOUT_MS;
   for (;;) {
     try {
       connection.exec('PRAGMA journal_mode = WAL');
-      // COMMIT does not flush to disk, so a power failure may lose the latest orders. FULL prevents that.
-      connection.exec('PRAGMA synchronous = NORMAL');
+      connection.exec(`PRAGMA synchronous = ${synchronous}`);
       return;
     } catch (error) {
       if (!isBusy(error) || performance.now() > deadline) throw error;
