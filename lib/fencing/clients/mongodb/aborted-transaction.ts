@@ -1,7 +1,7 @@
 import type { ClientSession } from 'mongodb';
 import { LockUsageError } from '../../../core/contract/errors.js';
-import { intercept } from '../../../core/util/intercept.js';
-import { isLateTask } from './late-operations.js';
+import { intercept, type Interceptor, type Method } from '../../../core/util/intercept.js';
+import { hasSessionCommitted, isLateTask, trackEnding } from './late-operations.js';
 
 const NO_SUCH_TRANSACTION = 251;
 /** A failover also aborts a transaction, but not this often. The driver's own limit is two minutes. */
@@ -18,19 +18,9 @@ export function createAbortCheck(): <T>(session: ClientSession, work: () => Prom
   return async (session, work) => {
     if (abortedRuns >= MAX_ABORTED_RUNS) throw createAbortedError();
     abortedSessions.delete(session);
-    const undoAbort = intercept(session, 'abortTransaction', async ([options], abort) => {
-      // For a task of an earlier run, `abort` rejects.
-      if (!isLateTask(session)) abortedSessions.add(session);
-      await abort(options);
-      // Outside a transaction, the callback's later writes would commit.
-      session.startTransaction();
-    });
-    // The transaction that follows an abort has neither the earlier writes nor the fencing check.
-    const undoCommit = intercept(session, 'commitTransaction', (args, commit) =>
-      abortedSessions.has(session) ? Promise.reject(createAbortedError()) : commit(...args),
-    );
+    const undo = interceptManualControl(session);
     try {
-      const result = await work().finally(undoAbort).finally(undoCommit);
+      const result = await work().finally(undo);
       if (abortedSessions.has(session) && session.inTransaction()) await session.abortTransaction();
       abortedRuns++; // Another run follows only if the commit finds the transaction aborted.
       return result;
@@ -38,6 +28,34 @@ export function createAbortCheck(): <T>(session: ClientSession, work: () => Prom
       if ((Object(error) as { code?: unknown }).code === NO_SUCH_TRANSACTION) abortedRuns++;
       throw error;
     }
+  };
+}
+
+/**
+ * A transaction that follows an abort or a failed commit has neither the earlier writes nor the fencing check, so it must
+ * not commit. Returns a function that ends the interception.
+ */
+function interceptManualControl(session: ClientSession): () => void {
+  const abortAndRestart = async (args: unknown[], abort: Method): Promise<void> => {
+    // For a task of an earlier run, `abort` rejects.
+    if (!isLateTask(session)) abortedSessions.add(session);
+    await abort(...args);
+    // Outside a transaction, the callback's later writes would commit.
+    session.startTransaction();
+  };
+  const interceptors: Record<string, Interceptor> = {
+    abortTransaction: (args, abort) => trackEnding(session, abortAndRestart(args, abort)),
+    commitTransaction: (args, commit) =>
+      abortedSessions.has(session) ? Promise.reject(createAbortedError()) : commit(...args),
+    startTransaction: (args, start) => {
+      if (session.inTransaction() || abortedSessions.has(session) || hasSessionCommitted(session))
+        return start(...args);
+      throw createAbortedError();
+    },
+  };
+  const undos = Object.entries(interceptors).map(([name, interceptor]) => intercept(session, name, interceptor));
+  return () => {
+    for (const undo of undos) undo();
   };
 }
 

@@ -14,7 +14,10 @@ import { refuseIfStrict } from '../../transaction/scope/query.checks.js';
 interface Run {
   readonly session: ClientSession;
   readonly unit: UnitOfWork | undefined;
+  /** The commits and aborts that the callback has started, until they settle. */
+  readonly endings: Set<Promise<unknown>>;
   hasEnded: boolean;
+  /** Whether the run's last transaction has committed. A callback can start another one after a commit. */
   hasCommitted: boolean;
 }
 
@@ -28,16 +31,30 @@ const latestRuns = new WeakMap<ClientSession, Run>();
  */
 export function startRun(session: ClientSession, unit?: UnitOfWork): <T>(work: () => Promise<T>) => Promise<T> {
   if (!latestRuns.has(session)) refuseLateUse(session);
-  const run: Run = { session, unit, hasEnded: false, hasCommitted: false };
+  const run: Run = { session, unit, endings: new Set(), hasEnded: false, hasCommitted: false };
   latestRuns.set(session, run);
   return async (work) => {
     const enclosing = (runs.getStore() ?? []).filter(({ hasEnded }) => !hasEnded);
     try {
-      return await runs.run([...enclosing, run], work);
+      const result = await runs.run([...enclosing, run], work);
+      while (run.endings.size > 0) await Promise.all(run.endings);
+      return result;
     } finally {
+      while (run.endings.size > 0) await Promise.allSettled(run.endings);
       run.hasEnded = true;
     }
   };
+}
+
+/** Keeps the current run open for a commit or an abort, whose reply would otherwise end the next run's transaction. */
+export async function trackEnding<T>(session: ClientSession, ending: Promise<T>): Promise<T> {
+  const run = findRun(session);
+  run?.endings.add(ending);
+  try {
+    return await ending;
+  } finally {
+    run?.endings.delete(ending);
+  }
 }
 
 /** Whether the calling code was started by a run of the session's callback that has ended. */
@@ -73,7 +90,9 @@ function refuseLateUse(session: ClientSession): void {
   for (const [name, whenLate] of Object.entries(lateMethods)) {
     addInterceptor(session, name, (args, proceed) => {
       if (isLateTask(session)) return whenLate();
-      return name === 'commitTransaction' ? commit(session, () => proceed(...args)) : proceed(...args);
+      const send = (): unknown => proceed(...args);
+      if (name === 'startTransaction') return start(session, send);
+      return name === 'commitTransaction' ? trackEnding(session, commit(session, send)) : send();
     });
   }
   // Once a session has ended, Mongoose saves its documents without it. That must not follow a rollback.
@@ -90,6 +109,12 @@ function refuseLateUse(session: ClientSession): void {
       return isOutside ? null : Reflect.get(Object.getPrototypeOf(session) as object, 'serverSession', session);
     },
   });
+}
+
+function start(session: ClientSession, send: () => unknown): void {
+  send();
+  const run = findRun(session);
+  if (run) run.hasCommitted = false;
 }
 
 async function commit(session: ClientSession, send: () => unknown): Promise<unknown> {

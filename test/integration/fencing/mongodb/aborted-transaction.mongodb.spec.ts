@@ -8,12 +8,20 @@ import { Gate } from '../../nest/gate.js';
 import { refusalOf } from '../../../support/refusal-of.js';
 import { type Stock, useFencing } from './fencing.fixture.js';
 
+const BAD_VALUE = 2;
+const WRITE_CONFLICT = 112;
 const CANNOT_COMMIT = { code: 'LOCK_USAGE', message: expect.stringContaining('cannot commit') };
 const fixture = useFencing(() => MongodbReplicaSet.start({ members: 1 }));
 const warnings = captureWarnings();
 
+function failOnce(command: string, failure: object): Promise<unknown> {
+  const data = { failCommands: [command], ...failure };
+  return fixture.db.admin().command({ configureFailPoint: 'failCommand', mode: { times: 1 }, data });
+}
+
 describe.each(['the driver', 'Mongoose'])('a callback that ends its transaction, with %s', (name) => {
   let stock: Collection<Stock>;
+  const sessionIds: unknown[] = [];
   const sell = (session: ClientSession) => stock.updateOne({ _id: 'lamp' }, { $inc: { remaining: -1 } }, { session });
 
   async function run(work: (session: ClientSession) => Promise<unknown>, strict = false): Promise<unknown> {
@@ -24,6 +32,11 @@ describe.each(['the driver', 'Mongoose'])('a callback that ends its transaction,
     stock = (connection.db as unknown as Db).collection('stock');
     return await fencing.fencedTransaction(fencing.mongooseTransactions(connection), lease, work as never);
   }
+
+  // A commit that a fail point rejects leaves its transaction open, which would block dropDatabase().
+  afterEach(async () => {
+    if (sessionIds.length > 0) await fixture.db.admin().command({ killSessions: sessionIds.splice(0) });
+  });
 
   it.each([0, 1])('writes nothing after abortTransaction() and %i more writes', async (writes) => {
     const aborting = run(async (session) => {
@@ -67,6 +80,88 @@ describe.each(['the driver', 'Mongoose'])('a callback that ends its transaction,
       expect(warnings).toEqual([expect.stringContaining('committed a fenced transaction early')]);
   });
 
+  it.each([
+    { end: 'throws', isStored: false },
+    { end: 'aborts', isStored: false },
+    { end: 'returns', isStored: true },
+  ])('lets the last transaction decide on afterCommit() if it starts another and $end', async ({ end, isStored }) => {
+    let hasRun = false;
+    const restarting = run(async (session) => {
+      await session.commitTransaction();
+      session.startTransaction();
+      await sell(session);
+      afterCommit(() => (hasRun = true));
+      if (end === 'throws') throw new Error('declined');
+      if (end === 'aborts') await session.abortTransaction();
+    });
+    const [{ status }] = await Promise.allSettled([restarting]);
+    expect(status).toBe(isStored || (end === 'aborts' && name === 'the driver') ? 'fulfilled' : 'rejected');
+    expect([hasRun, await fixture.remaining()]).toEqual([isStored, isStored ? 9 : 10]);
+  });
+
+  it('refuses startTransaction() after a commit that failed', async () => {
+    await failOnce('commitTransaction', { errorCode: BAD_VALUE });
+    let hasRun = false;
+    const restarting = run(async (session) => {
+      sessionIds.push(session.id);
+      await sell(session);
+      afterCommit(() => (hasRun = true));
+      await session.commitTransaction().catch(String);
+      expect(() => session.startTransaction()).toThrow(expect.objectContaining(CANNOT_COMMIT));
+    });
+    await restarting;
+    expect([hasRun, await fixture.remaining()]).toEqual([false, 10]);
+  });
+
+  it.each([
+    { method: 'abortTransaction', remaining: 9 },
+    { method: 'commitTransaction', remaining: 8 },
+  ] as const)('waits for an unawaited $method() before it runs the callback again', async ({ method, remaining }) => {
+    const announced: number[] = [];
+    let ending: Promise<unknown> | undefined;
+    let runs = 0;
+    await run(async (session) => {
+      const current = ++runs;
+      afterCommit(() => announced.push(current));
+      if (ending) {
+        await ending;
+        expect(session.inTransaction()).toBe(true);
+        return await sell(session);
+      }
+      const conflict = await failOnce('find', { errorCode: WRITE_CONFLICT })
+        .then(() => stock.findOne({}, { session }))
+        .catch((error: unknown) => error);
+      await sell(session);
+      await failOnce(method, { blockConnection: true, blockTimeMS: 300 });
+      ending = session[method]();
+      throw conflict;
+    });
+    expect([announced, await fixture.remaining()]).toEqual([[2], remaining]);
+  });
+
+  it('rethrows the error that follows an unawaited abortTransaction(), which succeeds', async () => {
+    const error = new Error('declined');
+    let aborting: Promise<unknown> | undefined;
+    const failing = run(async (session) => {
+      await sell(session);
+      aborting = session.abortTransaction().catch(String);
+      throw error;
+    });
+    await expect(failing).rejects.toBe(error);
+    expect([await aborting, await fixture.remaining()]).toEqual([undefined, 10]);
+  });
+
+  it('fails with the error of an unawaited commitTransaction()', async () => {
+    await failOnce('commitTransaction', { errorCode: BAD_VALUE });
+    const committing = run(async (session) => {
+      sessionIds.push(session.id);
+      await sell(session);
+      session.commitTransaction().catch(String);
+    });
+    await expect(committing).rejects.toMatchObject({ code: BAD_VALUE });
+    expect(await fixture.remaining()).toBe(10);
+  });
+
   it('refuses commitTransaction() with strict, and rolls back although the error is caught', async () => {
     const committing = run((session) => sell(session).then(() => session.commitTransaction().catch(String)), true);
     await expect(committing).rejects.toMatchObject(refusalOf('fencing-early-commit'));
@@ -94,8 +189,7 @@ describe.each(['the driver', 'Mongoose'])('a callback that ends its transaction,
 
   it('commits once if a late write comes before the driver repeats an unconfirmed commit', async () => {
     const writeConcernError = { code: 64, errmsg: 'waiting for replication timed out', errInfo: { wtimeout: true } };
-    const data = { failCommands: ['commitTransaction'], writeConcernError };
-    await fixture.db.admin().command({ configureFailPoint: 'failCommand', mode: { times: 1 }, data });
+    await failOnce('commitTransaction', { writeConcernError });
     const gate = new Gate();
     let late: Promise<unknown> | undefined;
     await run(async (session) => {
