@@ -21,11 +21,14 @@ export function createAbortCheck(): <T>(session: ClientSession, work: () => Prom
     const undo = interceptManualControl(session);
     try {
       const result = await work().finally(undo);
+      assertNoFailedCommit(session);
       if (abortedSessions.has(session) && session.inTransaction()) await session.abortTransaction();
       abortedRuns++; // Another run follows only if the commit finds the transaction aborted.
       return result;
     } catch (error) {
       if ((Object(error) as { code?: unknown }).code === NO_SUCH_TRANSACTION) abortedRuns++;
+      // The driver aborts next. Without a transaction, it would throw its own error instead of this one.
+      if (hasCommitFailed(session)) session.startTransaction();
       throw error;
     }
   };
@@ -48,9 +51,8 @@ function interceptManualControl(session: ClientSession): () => void {
     commitTransaction: (args, commit) =>
       abortedSessions.has(session) ? Promise.reject(createAbortedError()) : commit(...args),
     startTransaction: (args, start) => {
-      if (session.inTransaction() || abortedSessions.has(session) || hasSessionCommitted(session))
-        return start(...args);
-      throw createAbortedError();
+      assertNoFailedCommit(session);
+      return start(...args);
     },
   };
   const undos = Object.entries(interceptors).map(([name, interceptor]) => intercept(session, name, interceptor));
@@ -62,6 +64,18 @@ function interceptManualControl(session: ClientSession): () => void {
 /** @throws LockUsageError if the running callback has called `abortTransaction()`, which the driver reports as success */
 export function assertNotAborted(session: ClientSession): void {
   if (abortedSessions.has(session)) throw createAbortedError();
+}
+
+function hasCommitFailed(session: ClientSession): boolean {
+  return !session.inTransaction() && !abortedSessions.has(session) && !hasSessionCommitted(session);
+}
+
+function assertNoFailedCommit(session: ClientSession): void {
+  if (!hasCommitFailed(session)) return;
+  throw new LockUsageError(
+    'A call of commitTransaction() failed in a fenced transaction, so its writes may or may not be stored. Remove the call: ' +
+      'the transaction commits when its callback returns.',
+  );
 }
 
 function createAbortedError(): LockUsageError {

@@ -14,7 +14,7 @@ import { refuseIfStrict } from '../../transaction/scope/query.checks.js';
 interface Run {
   readonly session: ClientSession;
   readonly unit: UnitOfWork | undefined;
-  /** The commits and aborts that the callback has started, until they settle. */
+  /** The commits and aborts that are in progress. */
   readonly endings: Set<Promise<unknown>>;
   hasEnded: boolean;
   /** Whether the run's last transaction has committed. A callback can start another one after a commit. */
@@ -36,9 +36,7 @@ export function startRun(session: ClientSession, unit?: UnitOfWork): <T>(work: (
   return async (work) => {
     const enclosing = (runs.getStore() ?? []).filter(({ hasEnded }) => !hasEnded);
     try {
-      const result = await runs.run([...enclosing, run], work);
-      while (run.endings.size > 0) await Promise.all(run.endings);
-      return result;
+      return await runs.run([...enclosing, run], work);
     } finally {
       while (run.endings.size > 0) await Promise.allSettled(run.endings);
       run.hasEnded = true;
@@ -48,7 +46,8 @@ export function startRun(session: ClientSession, unit?: UnitOfWork): <T>(work: (
 
 /** Keeps the current run open for a commit or an abort, whose reply would otherwise end the next run's transaction. */
 export async function trackEnding<T>(session: ClientSession, ending: Promise<T>): Promise<T> {
-  const run = findRun(session);
+  // The listener of an AbortSignal, for example, does not share the async context of the run.
+  const run = findRun(session) ?? latestRuns.get(session);
   run?.endings.add(ending);
   try {
     return await ending;
@@ -111,21 +110,22 @@ function refuseLateUse(session: ClientSession): void {
   });
 }
 
-function start(session: ClientSession, send: () => unknown): void {
-  send();
-  const run = findRun(session);
+function start(session: ClientSession, send: () => unknown): unknown {
+  const result = send();
+  const run = latestRuns.get(session);
   if (run) run.hasCommitted = false;
+  return result;
 }
 
 async function commit(session: ClientSession, send: () => unknown): Promise<unknown> {
-  if (findRun(session)) {
+  const run = latestRuns.get(session);
+  if (run?.hasEnded === false) {
     const message =
       'commitTransaction() has committed a fenced transaction early, so its writes are neither atomic nor fenced. Remove the call.';
-    refuseIfStrict(findRun(session)?.unit, 'fencing-early-commit', message);
+    refuseIfStrict(run.unit, 'fencing-early-commit', message);
     warnAtCallSite('fencing-early-commit', message);
   }
   const result = await send();
-  const run = latestRuns.get(session);
   if (run) run.hasCommitted = true;
   return result;
 }

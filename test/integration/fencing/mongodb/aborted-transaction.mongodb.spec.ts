@@ -1,3 +1,4 @@
+import { AsyncResource } from 'node:async_hooks';
 import type { ClientSession, Collection, Db } from 'mongodb';
 import * as fencing from '../../../../lib/fencing/index.js';
 import { fencedTransaction } from '../../../../lib/fencing/clients/mongodb/fenced.transaction.js';
@@ -10,7 +11,14 @@ import { type Stock, useFencing } from './fencing.fixture.js';
 
 const BAD_VALUE = 2;
 const WRITE_CONFLICT = 112;
+const WRITE_CONCERN_ERROR = { code: 64, errmsg: 'waiting for replication timed out', errInfo: { wtimeout: true } };
 const CANNOT_COMMIT = { code: 'LOCK_USAGE', message: expect.stringContaining('cannot commit') };
+const COMMIT_FAILED = { code: 'LOCK_USAGE', message: expect.stringContaining('commitTransaction() failed') };
+const callFrom = {
+  callback: (work: () => unknown) => work(),
+  // Like the listener of an AbortSignal, this does not share the callback's async context.
+  listener: AsyncResource.bind((work: () => unknown) => work()),
+};
 const fixture = useFencing(() => MongodbReplicaSet.start({ members: 1 }));
 const warnings = captureWarnings();
 
@@ -81,25 +89,30 @@ describe.each(['the driver', 'Mongoose'])('a callback that ends its transaction,
   });
 
   it.each([
-    { end: 'throws', isStored: false },
-    { end: 'aborts', isStored: false },
-    { end: 'returns', isStored: true },
-  ])('lets the last transaction decide on afterCommit() if it starts another and $end', async ({ end, isStored }) => {
-    let hasRun = false;
-    const restarting = run(async (session) => {
-      await session.commitTransaction();
-      session.startTransaction();
-      await sell(session);
-      afterCommit(() => (hasRun = true));
-      if (end === 'throws') throw new Error('declined');
-      if (end === 'aborts') await session.abortTransaction();
-    });
-    const [{ status }] = await Promise.allSettled([restarting]);
-    expect(status).toBe(isStored || (end === 'aborts' && name === 'the driver') ? 'fulfilled' : 'rejected');
-    expect([hasRun, await fixture.remaining()]).toEqual([isStored, isStored ? 9 : 10]);
-  });
+    { end: 'throws', from: 'callback' },
+    { end: 'throws', from: 'listener' },
+    { end: 'aborts', from: 'callback' },
+    { end: 'returns', from: 'callback' },
+  ] as const)(
+    'ties afterCommit() to a second transaction that a $from starts, if the callback $end',
+    async ({ end, from }) => {
+      const isStored = end === 'returns';
+      let hasRun = false;
+      const restarting = run(async (session) => {
+        await session.commitTransaction();
+        callFrom[from](() => session.startTransaction());
+        await sell(session);
+        afterCommit(() => (hasRun = true));
+        if (end === 'throws') throw new Error('declined');
+        if (end === 'aborts') await session.abortTransaction();
+      });
+      const [{ status }] = await Promise.allSettled([restarting]);
+      expect(status).toBe(isStored || (end === 'aborts' && name === 'the driver') ? 'fulfilled' : 'rejected');
+      expect([hasRun, await fixture.remaining()]).toEqual([isStored, isStored ? 9 : 10]);
+    },
+  );
 
-  it('refuses startTransaction() after a commit that failed', async () => {
+  it('neither restarts nor succeeds after a commit that failed', async () => {
     await failOnce('commitTransaction', { errorCode: BAD_VALUE });
     let hasRun = false;
     const restarting = run(async (session) => {
@@ -107,16 +120,18 @@ describe.each(['the driver', 'Mongoose'])('a callback that ends its transaction,
       await sell(session);
       afterCommit(() => (hasRun = true));
       await session.commitTransaction().catch(String);
-      expect(() => session.startTransaction()).toThrow(expect.objectContaining(CANNOT_COMMIT));
+      expect(() => session.startTransaction()).toThrow(expect.objectContaining(COMMIT_FAILED));
     });
-    await restarting;
+    await expect(restarting).rejects.toMatchObject(COMMIT_FAILED);
     expect([hasRun, await fixture.remaining()]).toEqual([false, 10]);
   });
 
   it.each([
-    { method: 'abortTransaction', remaining: 9 },
-    { method: 'commitTransaction', remaining: 8 },
-  ] as const)('waits for an unawaited $method() before it runs the callback again', async ({ method, remaining }) => {
+    { method: 'abortTransaction', from: 'callback' },
+    { method: 'abortTransaction', from: 'listener' },
+    { method: 'commitTransaction', from: 'callback' },
+    { method: 'commitTransaction', from: 'listener' },
+  ] as const)('waits for the unawaited $method() of a $from before the next run', async ({ method, from }) => {
     const announced: number[] = [];
     let ending: Promise<unknown> | undefined;
     let runs = 0;
@@ -133,10 +148,10 @@ describe.each(['the driver', 'Mongoose'])('a callback that ends its transaction,
         .catch((error: unknown) => error);
       await sell(session);
       await failOnce(method, { blockConnection: true, blockTimeMS: 300 });
-      ending = session[method]();
+      ending = Promise.resolve(callFrom[from](() => session[method]()));
       throw conflict;
     });
-    expect([announced, await fixture.remaining()]).toEqual([[2], remaining]);
+    expect([announced, await fixture.remaining()]).toEqual([[2], method === 'abortTransaction' ? 9 : 8]);
   });
 
   it('rethrows the error that follows an unawaited abortTransaction(), which succeeds', async () => {
@@ -151,22 +166,39 @@ describe.each(['the driver', 'Mongoose'])('a callback that ends its transaction,
     expect([await aborting, await fixture.remaining()]).toEqual([undefined, 10]);
   });
 
-  it('fails with the error of an unawaited commitTransaction()', async () => {
+  it('fails if an unawaited commitTransaction() fails', async () => {
     await failOnce('commitTransaction', { errorCode: BAD_VALUE });
     const committing = run(async (session) => {
       sessionIds.push(session.id);
       await sell(session);
       session.commitTransaction().catch(String);
     });
-    await expect(committing).rejects.toMatchObject({ code: BAD_VALUE });
+    await expect(committing).rejects.toMatchObject(COMMIT_FAILED);
     expect(await fixture.remaining()).toBe(10);
   });
 
-  it('refuses commitTransaction() with strict, and rolls back although the error is caught', async () => {
-    const committing = run((session) => sell(session).then(() => session.commitTransaction().catch(String)), true);
-    await expect(committing).rejects.toMatchObject(refusalOf('fencing-early-commit'));
-    expect(await fixture.remaining()).toBe(10);
+  it('succeeds if the callback repeats an unconfirmed commit without awaiting it', async () => {
+    await failOnce('commitTransaction', { writeConcernError: WRITE_CONCERN_ERROR });
+    let hasRun = false;
+    await run(async (session) => {
+      await sell(session);
+      afterCommit(() => (hasRun = true));
+      void session.commitTransaction().catch(() => session.commitTransaction());
+    });
+    expect([hasRun, await fixture.remaining()]).toEqual([true, 9]);
   });
+
+  it.each(['callback', 'listener'] as const)(
+    'with strict, rolls back if a %s commits and catches the error',
+    async (from) => {
+      const committing = run(async (session) => {
+        await sell(session);
+        await callFrom[from](() => session.commitTransaction().catch(String));
+      }, true);
+      await expect(committing).rejects.toMatchObject(refusalOf('fencing-early-commit'));
+      expect(await fixture.remaining()).toBe(10);
+    },
+  );
 
   it('refuses an operation that follows the abort, before the session has ended', async () => {
     let late: Promise<unknown> | undefined;
@@ -188,8 +220,7 @@ describe.each(['the driver', 'Mongoose'])('a callback that ends its transaction,
   });
 
   it('commits once if a late write comes before the driver repeats an unconfirmed commit', async () => {
-    const writeConcernError = { code: 64, errmsg: 'waiting for replication timed out', errInfo: { wtimeout: true } };
-    await failOnce('commitTransaction', { writeConcernError });
+    await failOnce('commitTransaction', { writeConcernError: WRITE_CONCERN_ERROR });
     const gate = new Gate();
     let late: Promise<unknown> | undefined;
     await run(async (session) => {
