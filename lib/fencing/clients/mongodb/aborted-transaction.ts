@@ -8,6 +8,8 @@ const NO_SUCH_TRANSACTION = 251;
 const MAX_ABORTED_RUNS = 10;
 
 const abortedSessions = new WeakSet<ClientSession>();
+/** The sessions that ended while their transaction could still commit. Closing a client ends all its sessions. */
+const interruptedSessions = new WeakSet<ClientSession>();
 
 /**
  * Returns a function for each run of one transaction's callback. It throws if the callback keeps catching an error that
@@ -22,6 +24,7 @@ export function createAbortCheck(): <T>(session: ClientSession, work: () => Prom
     try {
       const result = await work().finally(undo);
       assertNoFailedCommit(session);
+      if (interruptedSessions.has(session)) throw createInterruptedError();
       if (abortedSessions.has(session) && session.inTransaction()) await session.abortTransaction();
       abortedRuns++; // Another run follows only if the commit finds the transaction aborted.
       return result;
@@ -40,8 +43,8 @@ export function createAbortCheck(): <T>(session: ClientSession, work: () => Prom
  */
 function interceptManualControl(session: ClientSession): () => void {
   const abortAndRestart = async (args: unknown[], abort: Method): Promise<void> => {
-    // For a task of an earlier run, `abort` rejects.
-    if (!isLateTask(session)) abortedSessions.add(session);
+    // For a task of an earlier run, or after a commit, `abort` rejects.
+    if (!isLateTask(session) && session.inTransaction()) abortedSessions.add(session);
     await abort(...args);
     // Outside a transaction, the callback's later writes would commit.
     session.startTransaction();
@@ -53,6 +56,11 @@ function interceptManualControl(session: ClientSession): () => void {
     startTransaction: (args, start) => {
       assertNoFailedCommit(session);
       return start(...args);
+    },
+    endSession: (args, end) => {
+      if (!isLateTask(session) && session.inTransaction() && !abortedSessions.has(session))
+        interruptedSessions.add(session);
+      return end(...args);
     },
   };
   const undos = Object.entries(interceptors).map(([name, interceptor]) => intercept(session, name, interceptor));
@@ -75,6 +83,13 @@ function assertNoFailedCommit(session: ClientSession): void {
   throw new LockUsageError(
     'A call of commitTransaction() failed in a fenced transaction, so its writes may or may not be stored. Remove the call: ' +
       'the transaction commits when its callback returns.',
+  );
+}
+
+function createInterruptedError(): LockUsageError {
+  return new LockUsageError(
+    'The MongoDB session ended during a fenced transaction, which was therefore rolled back. Close the client only after ' +
+      'the locked calls have ended, and do not call endSession().',
   );
 }
 

@@ -1,5 +1,5 @@
 import { AsyncResource } from 'node:async_hooks';
-import type { ClientSession, Collection, Db } from 'mongodb';
+import type { ClientSession, Collection, Db, MongoClient } from 'mongodb';
 import * as fencing from '../../../../lib/fencing/index.js';
 import { fencedTransaction } from '../../../../lib/fencing/clients/mongodb/fenced.transaction.js';
 import { afterCommit } from '../../../../lib/index.js';
@@ -177,6 +177,15 @@ describe.each(['the driver', 'Mongoose'])('a callback that ends its transaction,
     expect(await fixture.remaining()).toBe(10);
   });
 
+  it('fails if the callback catches the errors of a commit and of the abort that follows it', async () => {
+    await failOnce('commitTransaction', { writeConcernError: WRITE_CONCERN_ERROR });
+    const committing = run(async (session) => {
+      await sell(session);
+      await session.commitTransaction().catch(() => session.abortTransaction().catch(String));
+    });
+    await expect(committing).rejects.toMatchObject(COMMIT_FAILED);
+  });
+
   it('succeeds if the callback repeats an unconfirmed commit without awaiting it', async () => {
     await failOnce('commitTransaction', { writeConcernError: WRITE_CONCERN_ERROR });
     let hasRun = false;
@@ -250,5 +259,34 @@ describe.each(['the driver', 'Mongoose'])('a callback that ends its transaction,
     });
     await expect(swallowing).rejects.toMatchObject(CANNOT_COMMIT);
     expect([runs, await fixture.remaining()]).toEqual([10, 10]);
+  });
+});
+
+describe('a session that ends during the callback', () => {
+  async function sellAnd(end: (session: ClientSession, client: MongoClient) => unknown): Promise<unknown> {
+    const lease = await fixture.createLocker().acquire('sku:lamp');
+    const client = (await fixture.connectMongoose().asPromise()).getClient() as unknown as MongoClient;
+    const db = client.db(fixture.db.databaseName);
+    return await fencedTransaction(db, lease, async (session) => {
+      await db.collection<Stock>('stock').updateOne({ _id: 'lamp' }, { $inc: { remaining: -1 } }, { session });
+      await end(session, client);
+      return 'returned';
+    });
+  }
+
+  it.each<[string, Parameters<typeof sellAnd>[0]]>([
+    ['the client closes', (_, client) => callFrom.listener(() => client.close())],
+    ['the callback ends it without waiting', (session) => void session.endSession()],
+  ])('fails the call if %s', async (_, end) => {
+    await expect(sellAnd(end)).rejects.toMatchObject({
+      code: 'LOCK_USAGE',
+      message: expect.stringContaining('session ended'),
+    });
+    expect(await fixture.remaining()).toBe(10);
+  });
+
+  it('returns the result if the callback has aborted first', async () => {
+    const result = await sellAnd((session) => session.abortTransaction().then(() => session.endSession()));
+    expect([result, await fixture.remaining()]).toEqual(['returned', 10]);
   });
 });
