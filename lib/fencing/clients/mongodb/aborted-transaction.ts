@@ -24,7 +24,7 @@ export function createAbortCheck(): <T>(session: ClientSession, work: () => Prom
     try {
       const result = await work().finally(undo);
       assertNoFailedCommit(session);
-      if (interruptedSessions.has(session)) throw createInterruptedError();
+      if (interruptedSessions.has(session) && !hasSessionCommitted(session)) throw createInterruptedError();
       if (abortedSessions.has(session) && session.inTransaction()) await session.abortTransaction();
       abortedRuns++; // Another run follows only if the commit finds the transaction aborted.
       return result;

@@ -285,6 +285,12 @@ describe('a session that ends during the callback', () => {
     expect(await fixture.remaining()).toBe(10);
   });
 
+  it('returns the result if an unawaited commit overtakes the abort', async () => {
+    await failOnce('abortTransaction', { errorCode: BAD_VALUE, blockConnection: true, blockTimeMS: 300 });
+    const result = await sellAnd((session) => Promise.all([session.commitTransaction(), session.endSession()]));
+    expect([result, await fixture.remaining()]).toEqual(['returned', 9]);
+  });
+
   it('returns the result if the callback has aborted first', async () => {
     const result = await sellAnd((session) => session.abortTransaction().then(() => session.endSession()));
     expect([result, await fixture.remaining()]).toEqual(['returned', 10]);
