@@ -161,7 +161,8 @@ describe('the MongoDB backend', () => {
       for (const id of ['lock:for-ever', 'lock:later', 'lock:missing']) await adapter.read(id);
       await create('lock:expired', 1);
       const listIds = () => collection.distinct('_id');
-      await pollUntil('the record is deleted', async () => !(await listIds()).includes('lock:expired'), 90_000);
+      // The server does not delete the expired documents atomically.
+      await pollUntil('the expired documents are deleted', async () => (await listIds()).length <= 2, 90_000);
       expect(await listIds()).toEqual(['lock:for-ever', 'lock:later']);
     }, 120_000);
 
