@@ -55,7 +55,7 @@ describe('list and inspect', () => {
     expect(stdout).not.toContain(LOCKER.password);
   });
 
-  it.concurrent("uses the application's Redis prefix, and finds a holder without heartbeats", async () => {
+  it("uses the application's Redis prefix, and finds a holder without heartbeats", async () => {
     const silent = await lockers.open(server.url, { namespace: 'shop', heartbeat: false }, { prefix: 'lock:v2:' });
     await silent.acquire('prefixed');
     const found = await runCli(['inspect', 'prefixed', '--prefix', 'lock:v2:'], env);
@@ -113,7 +113,7 @@ describe('revoke', () => {
     expect(lease.state).toBe(state);
   });
 
-  it.concurrent('names the configured instance, and the other keys of the call', async () => {
+  it('names the configured instance, and the other keys of the call', async () => {
     const app = await lockers.open(server.url, { namespace: 'shop', instance: 'payments-7' });
     await app.acquire(['transfer:x', 'transfer:y'], { method: 'Bank.transfer' });
     await Promise.all(['transfer:x', 'transfer:y'].map((key) => Lockers.untilVisible(observer, key)));
@@ -156,7 +156,7 @@ describe('revoke', () => {
 });
 
 describe('jobs and forget-job', () => {
-  it.concurrent('lists an overdue job that no process schedules, until it is forgotten', async () => {
+  it('lists an overdue job that no process schedules, until it is forgotten', async () => {
     const app = await lockers.open(server.url, { namespace: 'shop' });
     await app.job('report', every(500), { method: 'Reports.send' }).ring(() => undefined);
     await pollUntil('the job is listed', async () => (await observer.jobs()).length === 1);

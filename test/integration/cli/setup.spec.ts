@@ -33,7 +33,7 @@ async function runDoctor(url: string, flags: string[] = [], env?: NodeJS.Process
   return { code, stdout, statuses: Object.fromEntries(checks.map(({ name, status }) => [name, status])) };
 }
 
-it.concurrent('creates no SQLite file or table after a typo', async () => {
+it('creates no SQLite file or table after a typo', async () => {
   const typo = await runCli(['list', '--url', `sqlite:${join(file.folder, 'typo.db')}`]);
   expect(typo).toMatchObject({ code: 69, stderr: expect.stringContaining('typo.db" does not exist') });
   expect(await readdir(file.folder)).not.toContain('typo.db');
@@ -104,7 +104,7 @@ it.concurrent.each(IS_FULL_RUN ? (['postgres', 'mariadb'] as const) : (['postgre
 );
 
 if (IS_FULL_RUN) {
-  it.concurrent("uses the application's ZooKeeper root", async () => {
+  it("uses the application's ZooKeeper root", async () => {
     const server = await ZookeeperServer.start();
     servers.push(server);
     await (await lockers.open(server.url, {}, { root: '/shop' })).acquire('key');

@@ -6,6 +6,7 @@ import { pollUntil } from '../timing/poll-until.js';
 export class Lockers {
   readonly #opened: Locker[] = [];
 
+  /** Do not call this in `it.concurrent`: Jest rejects a dynamic import once another of those tests has ended. */
   async open(url: string, options: LockerOptions = {}, backendOptions: object = {}): Promise<Locker> {
     const locker = new Locker(await loadBackend(url, backendOptions), options);
     this.#opened.push(locker);
