@@ -20,9 +20,6 @@ const SUBJECTS = {
   [IN_DATABASE]: '**pool, database lock**',
 };
 
-const isSaved = (benchmark: string, name: string): boolean =>
-  readResult(benchmark)?.rows.some((row) => row.case === name) === true;
-
 function renderCpu(): string {
   const rows = ENGINES.flatMap((engine) =>
     Object.entries(CPU_METRICS).map(([operation, metric]) => [
@@ -36,12 +33,10 @@ function renderCpu(): string {
 
 function renderSales(engine: (typeof ENGINES)[number]): string {
   const benchmark = `${engine}-sale`;
-  const peers = [ROW_LOCK, ADVISORY_LOCKS[engine], SET_NX]
-    .flatMap((name): [string, string][] => [
-      [name, `driver, \`${name}\``],
-      [onTypeorm(name), `TypeORM, \`${name}\``],
-    ])
-    .filter(([name]) => isSaved(benchmark, name));
+  const peers = [ROW_LOCK, ADVISORY_LOCKS[engine], SET_NX].flatMap((name): [string, string][] => [
+    [name, `driver, \`${name}\``],
+    [onTypeorm(name), `TypeORM, \`${name}\``],
+  ]);
   const rows = [...peers, ...Object.entries(SUBJECTS)].map(([subject, label]) => {
     const value = (metric: string): string => formatValue(getMedian(benchmark, subject, metric));
     const rate = (metric: string): string[] => [
@@ -69,8 +64,7 @@ function renderAddedTrips(): string {
 
 /** The table of README.md. */
 export function renderSaleHeadline(): string {
-  const usesTypeorm = ENGINES.every((engine) => isSaved(`${engine}-sale`, onTypeorm(ROW_LOCK)));
-  const peers = [ROW_LOCK, SET_NX].map((name) => (usesTypeorm ? onTypeorm(name) : name));
+  const peers = [ROW_LOCK, SET_NX].map(onTypeorm);
   const workloads = { 'one product': 'busy: sales/s', 'a new product each time': 'new: sales/s' };
   const rows = ENGINES.flatMap((engine) =>
     Object.entries(workloads).map(([workload, metric]) => [
@@ -79,12 +73,7 @@ export function renderSaleHeadline(): string {
     ]),
   );
   return formatTable(
-    [
-      usesTypeorm ? 'Sales per second, all with TypeORM' : 'Sales per second',
-      `${LOCKED}, fenced`,
-      'Row lock',
-      '`SET NX`, unfenced',
-    ],
+    ['Sales per second, all with TypeORM', `${LOCKED}, fenced`, 'Row lock', '`SET NX`, unfenced'],
     rows,
   );
 }
