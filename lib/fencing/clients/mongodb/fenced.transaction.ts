@@ -49,8 +49,8 @@ type Work<T> = (session: ClientSession) => Promise<T>;
  * @throws StaleTokenError if a newer holder has written, or the tick is already committed. Nothing is written.
  * @throws LockLostError if the lease is lost before the commit. Nothing is written.
  * @throws LockUsageError if the lease is shared or released, the server is standalone, the call is nested in a fenced
- * transaction on the same key, `work` keeps catching an error that aborts the transaction, or the key is fenced by tokens
- * from a different kind of backend
+ * transaction on the same key, `work` keeps catching an error that aborts the transaction or catches that of its own
+ * commit, the session ends during `work`, or the key is fenced by tokens from a different kind of backend
  * @throws LockBackendError if the fencing check cannot run, or another transaction blocks it for a lease length
  * @throws any other error from `work` or the commit, unchanged
  */
