@@ -116,6 +116,7 @@ const EXTRA_STAGES = {
   'prisma-rounds': [
     within('test/faults/fencing/accounting/accounting.spec.ts'),
     within('test/faults/fencing/differential/differential.spec.ts'),
+    within('test/faults/fencing/closed-before-rollback.spec.ts'),
     ONLY_PRISMA,
   ],
   clients: [within('*.tools.spec.ts'), except(PRISMA, 'prisma[^/]*[.]tools[.]')],

@@ -1,5 +1,6 @@
 import type { LeaseSet } from '../../core/lease/lease-set.js';
 import type { Lease } from '../../core/lease/lease.js';
+import { withTimeout } from '../../core/util/watchdog.js';
 import { buildCompound } from '../check/fence.upsert.js';
 import { CallbackRunner } from './callback.runner.js';
 import type { AdaptedClient } from './client/client-adapter.js';
@@ -9,8 +10,12 @@ import type { Dialect, Query, RaisedFences, Send, Statements } from './dialect/d
 import { discardSession } from './dialect/discard-session.js';
 import { StatementMonitor } from './statements/statement.monitor.js';
 import { runInTransaction, type TransactionClient } from './client/transaction-client.js';
+import { getTimeoutMs } from './transaction-leases.js';
 import { createEndedError, warnAfterCommit } from './transaction.errors.js';
 import { getStrictMode } from '../check/to-fencing-tokens.js';
+
+/** A client may limit the wait for its ROLLBACK, as Knex does, so the statement before it needs a limit too. */
+const PROBE_TIMEOUT_MS = 1_000;
 
 interface Outcome<T> {
   readonly result: T;
@@ -77,6 +82,7 @@ export class TransactionAttempt<Tx, T> {
     const monitor = new StatementMonitor(client, this.dialect.engine, adapter.reportsReplies === true, strict);
     const runner = (this.#runner = new CallbackRunner(this.adapted, tx, monitor, this.lease));
     const connection: unknown = restore && (await adapter.findConnection?.(tx as object));
+    const startedAt = performance.now();
     try {
       monitor.refuseManualEnd(tx);
       const fences = await this.#raiseFences(tx);
@@ -88,6 +94,7 @@ export class TransactionAttempt<Tx, T> {
       monitor.advance('closing');
       if (!this.#ownCommit) monitor.settle(false);
       if (restore) await this.#rollBackAndRestore(tx, connection, restore);
+      else if (!adapter.pool && performance.now() - startedAt >= getTimeoutMs(this.lease) / 2) await this.#probe(tx);
       throw error;
     } finally {
       monitor.advance('handed back');
@@ -127,6 +134,14 @@ export class TransactionAttempt<Tx, T> {
     } catch (error) {
       await discardSession(connection, this.adapted.adapter.decodeError(error));
     }
+  }
+
+  /**
+   * PostgreSQL's idle timeout may have expired unnoticed. If ROLLBACK receives that error, pg still regards the connection
+   * as usable, and most clients pass it to the next caller. This statement restarts the timeout or receives the error.
+   */
+  async #probe(tx: Tx): Promise<void> {
+    await withTimeout(Promise.allSettled([this.#send(tx, ['SELECT 1'])]), PROBE_TIMEOUT_MS, { keepAlive: true });
   }
 
   async #send(tx: Tx, statements: readonly string[]): Promise<unknown> {
