@@ -91,10 +91,12 @@ export class TransactionAttempt<Tx, T> {
       if (restore) await this.#commitAndRestore(tx, outcome, restore);
       return outcome;
     } catch (error) {
-      monitor.advance('closing');
       if (!this.#ownCommit) monitor.settle(false);
+      const mayHaveTimedOut = performance.now() - startedAt >= getTimeoutMs(this.lease) / 2;
+      // Only the phase `open` refuses a COMMIT from any caller.
+      if (mayHaveTimedOut && !restore && !adapter.pool) await this.#probe(tx);
+      monitor.advance('closing');
       if (restore) await this.#rollBackAndRestore(tx, connection, restore);
-      else if (!adapter.pool && performance.now() - startedAt >= getTimeoutMs(this.lease) / 2) await this.#probe(tx);
       throw error;
     } finally {
       monitor.advance('handed back');
@@ -138,7 +140,7 @@ export class TransactionAttempt<Tx, T> {
 
   /**
    * PostgreSQL's idle timeout may have expired unnoticed. If ROLLBACK receives that error, pg still regards the connection
-   * as usable, and most clients pass it to the next caller. This statement restarts the timeout or receives the error.
+   * as usable, and clients such as Knex and Prisma reuse it. This statement restarts the timeout or receives the error.
    */
   async #probe(tx: Tx): Promise<void> {
     await withTimeout(Promise.allSettled([this.#send(tx, ['SELECT 1'])]), PROBE_TIMEOUT_MS, { keepAlive: true });

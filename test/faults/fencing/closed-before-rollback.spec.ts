@@ -14,6 +14,7 @@ allowWarnings(/^Connection Error: /, /^Rolling back transaction .* failed/);
 type Transactions = OpenClient['transactions'];
 
 const IDLE_TIMEOUT_MS = 2_500;
+const SLEEP_FOR_HALF = `SELECT pg_sleep(${IDLE_TIMEOUT_MS / 2 / 1_000})`;
 const declined = new Error('declined');
 
 const bank = useBank('postgres');
@@ -86,6 +87,25 @@ describe('with a replaced `query` method', () => {
     expect(await waiting).toBe('committed');
   });
 
+  it('a COMMIT from an outside listener is refused while a long transaction is failing', async () => {
+    const client = getClient();
+    const events = new EventEmitter();
+    const committing = once(events, 'failing').then(([tx]) => client.transactions.query(tx as object, 'COMMIT'));
+    const query: Transactions['query'] = async (tx, sql) => {
+      if (sql === 'SELECT 1' && events.emit('failing', tx)) await Promise.allSettled([committing]);
+      return await client.transactions.query(tx, sql);
+    };
+    const lease = withIdleTimeout(await createLocker().acquire('failing'));
+    const failing = fencedTransaction({ ...client.transactions, query }, lease, async (tx) => {
+      await client.write(1, 0);
+      await client.transactions.query(tx, SLEEP_FOR_HALF);
+      throw declined;
+    });
+    await expect(failing).rejects.toBe(declined);
+    expect(await bank.balances()).toEqual([100, 100, 100]);
+    await expect(committing).rejects.toMatchObject({ code: 'LOCK_USAGE' });
+  });
+
   /** Fails a transaction after `lastStatement`, and returns the later statements. They get no reply, which imitates a lost one. */
   async function listStatementsAfter(lastStatement: string, idleTimeoutMs: number): Promise<string[]> {
     const { transactions } = getClient();
@@ -107,7 +127,6 @@ describe('with a replaced `query` method', () => {
   });
 
   it('a long transaction rolls back even if its last statement gets no reply', async () => {
-    const sleeping = `SELECT pg_sleep(${IDLE_TIMEOUT_MS / 2_000})`;
-    expect(await listStatementsAfter(sleeping, IDLE_TIMEOUT_MS)).toEqual(['SELECT 1']);
+    expect(await listStatementsAfter(SLEEP_FOR_HALF, IDLE_TIMEOUT_MS)).toEqual(['SELECT 1']);
   });
 });
