@@ -2,6 +2,8 @@
 
 import { addInterceptor, intercept } from '../../../core/util/intercept.js';
 import { createLateQueryError } from '../../transaction/transaction.errors.js';
+import type { StatementMonitor } from '../../transaction/statements/statement.monitor.js';
+import { getSql } from '../../transaction/statements/transaction-control.js';
 import { hasMethods, type Methods } from '../../transaction/client/transaction-client.js';
 
 type ControlledTransaction = Methods<'rollback', Methods<'execute'>> &
@@ -38,7 +40,7 @@ export async function releaseAfterFailedRollback(context: unknown): Promise<void
  * Makes COMMIT and ROLLBACK wait for running queries, and refuses later ones, also in savepoints. Kysely would send them
  * outside the transaction, or in that of the connection's next user. The changes stay, because these objects are not reused.
  */
-export function refuseLateQueries(root: object): void {
+export function refuseLateQueries(root: object, monitor: StatementMonitor): void {
   const running = new Set<Promise<unknown>>();
   let isEnding = false;
   const run = async (send: () => unknown): Promise<unknown> => {
@@ -49,7 +51,12 @@ export function refuseLateQueries(root: object): void {
   };
   // Every query builder of a transaction sends its query through that transaction's executor, or through a copy.
   const watchExecutor = (executor: object): object => {
-    addInterceptor(executor, 'executeQuery', (args, send) => run(() => send(...args)));
+    addInterceptor(executor, 'executeQuery', async (args, send) => {
+      // Kysely queues statements. By the time that a COMMIT reaches the connection, it can look like the client's own.
+      const refusal = !monitor.mayBeOwnEnd && monitor.refuseControl(getSql(args[0]));
+      if (refusal) throw refusal;
+      return await run(() => send(...args));
+    });
     for (const name of EXECUTOR_COPIERS)
       addInterceptor(executor, name, (args, copy) => watchExecutor(copy(...args) as object));
     return executor;

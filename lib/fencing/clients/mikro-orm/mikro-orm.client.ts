@@ -114,7 +114,7 @@ async function watchMikroOrm(tx: object, monitor: StatementMonitor): Promise<Wat
   checkInternals('MikroORM', root, isKysely ? ['isCommitted', 'isRolledBack'] : ['isCompleted'], consequence);
   checkInternals('MikroORM', tx, ['getConnection'], consequence);
   checkInternals('MikroORM', tx, ['eventManager.dispatchEvent'], 'a hook can fail a call that has committed');
-  if (isKysely) refuseLateQueries(root);
+  if (isKysely) refuseLateQueries(root, monitor);
   monitor.refuseManualEnd(root);
   await (isKysely ? watchKysely : watchKnex)(root, monitor);
   refuseManualControl(tx as Manager, root, monitor);

@@ -61,6 +61,11 @@ export class StatementMonitor {
     return this.callbackTx !== undefined && clientScopes.find(({ tx }) => tx === this.callbackTx) !== undefined;
   }
 
+  /** Whether the statement that the calling code sends may be the library's own COMMIT or ROLLBACK. */
+  get mayBeOwnEnd(): boolean {
+    return this.#phase === 'closing' && !this.isCallback;
+  }
+
   /** Whether the connection may already belong to another call. */
   get isLate(): boolean {
     return this.#phase === 'ended';

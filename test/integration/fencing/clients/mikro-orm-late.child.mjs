@@ -1,4 +1,6 @@
 // Uses the manager of a fenced transaction of MikroORM too late, and prints the outcome of each scenario.
+import { AsyncResource } from 'node:async_hooks';
+import { setImmediate } from 'node:timers/promises';
 import { Locker } from 'nestjs-locked/core';
 import { fencedTransaction } from 'nestjs-locked/fencing';
 import { memory } from 'nestjs-locked/memory';
@@ -11,6 +13,7 @@ const locker = new Locker(memory({ singleProcess: true }));
 const run = (work) => locker.using('key', (lease) => fencedTransaction(client.transactions, lease, work));
 const decline = () => Promise.reject(new Error('declined'));
 const EMPTY = 'UPDATE accounts SET balance = 0 WHERE id = 1';
+const SLEEP = url.startsWith('postgres:') ? 'SELECT pg_sleep(0.2)' : 'SELECT sleep(0.2)';
 
 /** Calls `method` and then writes, in a task that outlives the call. Returns the status of both steps. */
 async function endLate(method, end, getManager) {
@@ -52,12 +55,27 @@ async function keepWriting(prepare) {
   return (await task).map(({ status }) => status);
 }
 
+/** Fails a call while a query is running, and sends COMMIT from another async context, as an event listener would. */
+async function commitFromOutside(delay) {
+  const commit = AsyncResource.bind((tx) => client.transactions.query(tx, 'COMMIT'));
+  let task;
+  const leaveTask = async (tx) => {
+    await tx.execute(EMPTY);
+    task = Promise.allSettled([tx.execute(SLEEP), delay ? delay().then(() => commit(tx)) : commit(tx)]);
+    await decline();
+  };
+  await Promise.allSettled([run(leaveTask)]);
+  return [(await task)[1].status];
+}
+
 const writeWith = (kysely) => () => kysely.updateTable('accounts').set({ balance: 0 }).where('id', '=', 1).execute();
 
 const SCENARIOS = {
   'commit()': () => endLateEverywhere('commit'),
   'rollback()': () => endLateEverywhere('rollback'),
   'execute()': () => keepWriting((tx) => () => tx.execute(EMPTY)),
+  'COMMIT as the call fails': () => commitFromOutside(),
+  'COMMIT before ROLLBACK': () => commitFromOutside(setImmediate),
   'getKysely()': () => keepWriting((tx) => writeWith(tx.getKysely())),
   'getKysely() with options': () => keepWriting((tx) => writeWith(tx.getKysely({ convertValues: false }))),
 };
