@@ -1,4 +1,4 @@
-// PostgreSQL closes the connection of an idle transaction, which fails before its process has noticed that.
+// A transaction rolls back before its process has noticed that PostgreSQL has closed the idle connection.
 import { execFileSync } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { fencedTransaction } from 'nestjs-locked/fencing';
@@ -126,7 +126,7 @@ describe('with a replaced `query` method', () => {
     expect(await listStatementsAfter('SELECT 1', 30_000)).toEqual([]);
   });
 
-  it('a long transaction rolls back even if its last statement gets no reply', async () => {
+  it('a long transaction rolls back even if the extra `SELECT 1` gets no reply', async () => {
     expect(await listStatementsAfter(SLEEP_FOR_HALF, IDLE_TIMEOUT_MS)).toEqual(['SELECT 1']);
   });
 });

@@ -27,7 +27,8 @@ describe.each(IS_FULL_RUN ? (['postgres', 'mariadb'] as const) : (['postgres'] a
 
     // On MariaDB, the statement may follow the library's own ROLLBACK, and then succeeds without an effect.
     it.each(RAW_COMMITS)('stores nothing if it sends %s', (scenario) => {
-      expect(results[scenario]).toMatchObject({ balance: 100 });
+      const statuses = engine === 'postgres' ? ['rejected'] : expect.any(Array);
+      expect(results[scenario]).toEqual({ statuses, balance: 100 });
     });
   });
 });
