@@ -1,7 +1,7 @@
 // A run must not repeat if anything in it has committed.
 import type { INestApplicationContext } from '@nestjs/common';
-import { Locked, type LockModuleOptions, memory } from 'nestjs-locked';
-import { currentTransaction, mysql2Transactions } from 'nestjs-locked/fencing';
+import { currentLease, Locked, type LockModuleOptions, memory } from 'nestjs-locked';
+import { currentTransaction, fencedTransaction, fenceTableDdl, mysql2Transactions } from 'nestjs-locked/fencing';
 import * as typeorm from 'nestjs-locked/typeorm';
 import { createPool, type Pool } from 'mysql2/promise';
 import { DataSource } from 'typeorm';
@@ -12,7 +12,12 @@ import { toOutcome } from './shop.fixture.js';
 type Query = (sql: string) => Promise<unknown>;
 
 const BAD = 'Error: bad item';
-const bank = useBank('mariadb', { sales: 'CREATE TABLE sales (item char(1))' });
+/** The fence table of the second client. With the same table, its transaction would wait for that of the run. */
+const FENCES = 'other_fences';
+const bank = useBank('mariadb', {
+  sales: 'CREATE TABLE sales (item char(1))',
+  [FENCES]: fenceTableDdl('mariadb', FENCES),
+});
 const stored = async () =>
   (await bank.query('SELECT item FROM sales ORDER BY item')).map((row) => row['item']).join('');
 let app: INestApplicationContext;
@@ -79,4 +84,12 @@ it('refuses a transaction on another database, even if the method catches the er
   shop.during = () => toOutcome(shop.audit());
   await expect(shop.sell(['a'])).rejects.toThrow('cannot commit in a second transaction');
   expect(await stored()).toBe('');
+});
+
+it("does not repeat after fencedTransaction() has committed on another database under the run's lease", async () => {
+  const other = mysql2Transactions(pool);
+  const shop = await start({ other });
+  shop.during = () =>
+    fencedTransaction(other, currentLease(), { table: FENCES }, (tx) => tx.query("INSERT INTO sales VALUES ('x')"));
+  expect([await sellEach(shop), await stored()]).toEqual([[BAD, BAD, BAD], 'x']);
 });
