@@ -1,6 +1,6 @@
 import { LockUsageError } from '../../core/contract/errors.js';
 import { formatBsonId } from '../../core/keys/bson-id.js';
-import { getTarget } from '../../fencing/clients/mikro-orm/mikro-orm.entity.js';
+import { checkItem } from './batch.items.js';
 
 /**
  * Returns a text that is equal for calls with the same key and equal arguments before the list.
@@ -13,11 +13,7 @@ export function describeArguments(name: string, key: string | readonly string[],
   const list = args.at(-1);
   if (!Array.isArray(list))
     throw new LockUsageError(`${name} has the option \`batch\`, so its last argument must be an array of items.`);
-  // After a rollback, MikroORM would take such an entity for stored, and a repeat would not insert it.
-  if (listObjects(list).some(getTarget))
-    throw new LockUsageError(
-      `${name} has the option \`batch\`, so its items must be plain data, not MikroORM entities.`,
-    );
+  for (const item of list) checkItem(name, item);
   const values = args.slice(0, -1).map((value, index) => {
     if (Object(value) !== value && typeof value !== 'symbol') return `${typeof value} ${String(value)}`;
     const id = formatBsonId(value as object);
@@ -28,20 +24,4 @@ export function describeArguments(name: string, key: string | readonly string[],
     );
   });
   return JSON.stringify([key, ...values]);
-}
-
-/** Returns the items that are objects, and the objects in them. It does not enter a nested class instance, such as a client. */
-export function listObjects(items: readonly unknown[]): object[] {
-  const isData = (value: unknown): value is object =>
-    typeof value === 'object' && value !== null && !ArrayBuffer.isView(value);
-  const entered = new Set(items.filter(isData));
-  const instances = new Set<object>();
-  for (const parent of entered) {
-    for (const value of Object.values(parent).filter(isData)) {
-      const isPlain =
-        Array.isArray(value) || !Reflect.getPrototypeOf(Reflect.getPrototypeOf(value) ?? Object.prototype);
-      (isPlain ? entered : instances).add(value);
-    }
-  }
-  return [...entered, ...instances];
 }

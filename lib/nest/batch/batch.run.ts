@@ -13,7 +13,7 @@ import { UnitOfWork } from '../../fencing/transaction/scope/unit-of-work.js';
 import { warnAfterCommit } from '../../fencing/transaction/transaction.errors.js';
 import type { TransactionalCall } from '../invocation/transactional.call.js';
 import type { LockedMethod } from '../metadata/method.description.js';
-import { listObjects } from './batch.arguments.js';
+import { readProperties } from './batch.items.js';
 import { WaitingCall } from './batch.queue.js';
 
 export class BatchRun {
@@ -51,7 +51,7 @@ export class BatchRun {
     if (isCertain || result === undefined) lease.assertHeld();
     if (!isCertain) throw error;
     if (!isDeepStrictEqual(before, readProperties(this.#listItems()))) {
-      const message = `${this.locked.name} has changed its items, as save() and insert() do, so its failed run cannot repeat. Change only copies.`;
+      const message = `The items of ${this.locked.name} have changed, as they do in save() and insert(), so its failed run cannot repeat. Pass plain data, and change only copies.`;
       throw new LockUsageError(message, { cause: error });
     }
     WaitingCall.resume(this.others.splice(this.others.length >> 1));
@@ -81,8 +81,4 @@ export class BatchRun {
   #listItems(): unknown[] {
     return [this.holder, ...(this.others ?? [])].flatMap(({ items }) => items);
   }
-}
-
-function readProperties(items: readonly unknown[]): unknown[] {
-  return listObjects(items).map((object) => Object.entries(object));
 }

@@ -145,6 +145,9 @@ describe('nothing repeats', () => {
     ['an item', (order) => order],
     ['an object in an item', (order) => ({ order })],
     ['an object in nested arrays', (order) => [{ orders: [order] }]],
+    ['an object in a nested class instance', (order) => ({ cart: Object.assign(new (class Cart {})(), { order }) })],
+    ['an object in a Set', (order) => ({ orders: new Set([order]) })],
+    ['an object in a Map', (order) => ({ orders: new Map([[1, order]]) })],
   ])('if the run has changed %s', async (_, toItem) => {
     const { shop } = await start();
     class Order {
@@ -157,8 +160,21 @@ describe('nothing repeats', () => {
     };
     const calls = orders.map((order) => shop.sell(1, [toItem(order) as never]));
     for (const outcome of await Promise.allSettled(calls))
-      expect(outcome).toMatchObject({ reason: { message: expect.stringContaining('has changed its items') } });
+      expect(outcome).toMatchObject({
+        reason: { message: expect.stringContaining('items of Service.sell have changed') },
+      });
     expect([shop.runs.length, await stored()]).toEqual([1, '']);
+  });
+
+  it('if the run has changed the entries of a Map in an item', async () => {
+    const { shop } = await start();
+    const ids = new Map<string, number>();
+    shop.during = () => {
+      ids.set('order', 1);
+      throw new Error('bad item');
+    };
+    const outcomes = await Promise.all([1, 2].map(() => toOutcome(shop.sell(1, [{ ids } as never]))));
+    expect([outcomes, shop.runs.length]).toEqual([['LOCK_USAGE', 'LOCK_USAGE'], 1]);
   });
 
   it('after a stale token', async () => {

@@ -69,6 +69,18 @@ describe('the calls of a run', () => {
     expect(shop.runs).toEqual([]);
   });
 
+  it('can have 10,000 objects in each item, and no more', async () => {
+    const { shop } = await start();
+    shop.during = (items) => items.map(() => 'sold');
+    const createItem = (size: number) => ({ lines: Array.from({ length: size - 2 }, () => ({})) }) as never;
+    await expect(shop.sell(1, [createItem(10_000), createItem(10_000)])).resolves.toEqual(['sold', 'sold']);
+    await expect(shop.sell(1, [createItem(10_001)])).rejects.toMatchObject({
+      code: 'LOCK_USAGE',
+      message: expect.stringContaining('more than 10000 objects'),
+    });
+    expect(shop.runs).toHaveLength(1);
+  });
+
   it.each([['a'], [undefined], [new Set(['a'])]])('cannot have %p as their list', async (list) => {
     const { shop } = await start();
     await expect(shop.sell(1, list as never)).rejects.toThrow('its last argument must be an array');

@@ -57,7 +57,16 @@ const SCENARIOS = {
   schema: () => request((manager) => (manager.schema = 'tenant')),
   async entity() {
     const account = await em.fork().findOneOrFail(em.config.get('entities')[0], 1);
-    const items = [account, { account }, [{ accounts: [account] }]];
+    const instance = Object.assign(new (class Order {})(), { account });
+    const containers = [
+      { account },
+      [account],
+      instance,
+      new Set([account]),
+      new Map([[1, account]]),
+      new Map([[account, 1]]),
+    ];
+    const items = [account, ...containers.map((container) => ({ container }))];
     return await Promise.all(items.map((item) => bank.read([item]).catch(({ code }) => code)));
   },
 };

@@ -23,7 +23,7 @@ const CASES: readonly Case[] = [
     { outcomes: ['LOCK_USAGE', [2], [3]], runs: [[2, 3]] },
   ],
   ['refuses a request with its own schema', 'schema', SECOND_REFUSED],
-  ['refuses an entity in an item', 'entity', ['LOCK_USAGE', 'LOCK_USAGE', 'LOCK_USAGE']],
+  ['refuses an entity anywhere in an item', 'entity', Array(7).fill('LOCK_USAGE')],
 ];
 
 const bank = useBank('postgres');

@@ -1,0 +1,42 @@
+/* A failed run repeats with the same items, so they must not keep anything of the transaction that was rolled back. */
+
+import { types } from 'node:util';
+import { LockUsageError } from '../../core/contract/errors.js';
+import { getTarget } from '../../fencing/clients/mikro-orm/mikro-orm.entity.js';
+
+/** An item that refers to a request or a client can reach most objects of the application. */
+const MAX_OBJECTS = 10_000;
+
+/** @throws LockUsageError if the item is too large to check, or has a MikroORM entity */
+export function checkItem(name: string, item: unknown): void {
+  const objects = listObjects([item], MAX_OBJECTS);
+  const rule = `${name} has the option \`batch\`, so its items must be plain data`;
+  // After a rollback, MikroORM would take such an entity for stored, and a repeat would not insert it.
+  if (objects.some(getTarget)) throw new LockUsageError(`${rule}, not MikroORM entities.`);
+  if (objects.length > MAX_OBJECTS)
+    throw new LockUsageError(`${rule}, but one refers to more than ${MAX_OBJECTS} objects.`);
+}
+
+/** Returns a value that differs once an object in the items has changed. */
+export function readProperties(items: readonly unknown[]): unknown[] {
+  return listObjects(items).map(listContents);
+}
+
+/** Returns the objects among `roots` and in them. It stops once it has found more than `limit`. */
+function listObjects(roots: readonly unknown[], limit = Infinity): object[] {
+  const objects = new Set(roots.filter(isData));
+  for (const parent of objects) {
+    if (objects.size > limit) break;
+    for (const value of listContents(parent).filter(isData)) objects.add(value);
+  }
+  return [...objects];
+}
+
+function listContents(object: object): unknown[] {
+  const entries = types.isMap(object) || types.isSet(object) ? object.entries() : [];
+  return [...Object.entries(object), ...entries].flat();
+}
+
+function isData(value: unknown): value is object {
+  return typeof value === 'object' && value !== null && !ArrayBuffer.isView(value);
+}
