@@ -33,8 +33,12 @@ function listObjects(roots: readonly unknown[], limit = Infinity): object[] {
 }
 
 function listContents(object: object): unknown[] {
-  const entries = types.isMap(object) || types.isSet(object) ? object.entries() : [];
-  return [...Object.entries(object), ...entries].flat();
+  if (Array.isArray(object)) return [...(object as unknown[])];
+  if (types.isDate(object)) return [object.getTime()];
+  if (types.isMap(object) || types.isSet(object)) return [...object.entries()].flat();
+  // Unlike Object.entries(), this includes symbol keys.
+  const copy: Record<PropertyKey, unknown> = { ...object };
+  return Reflect.ownKeys(copy).flatMap((key) => [key, copy[key]]);
 }
 
 function isData(value: unknown): value is object {

@@ -146,6 +146,7 @@ describe('nothing repeats', () => {
     ['an object in an item', (order) => ({ order })],
     ['an object in nested arrays', (order) => [{ orders: [order] }]],
     ['an object in a nested class instance', (order) => ({ cart: Object.assign(new (class Cart {})(), { order }) })],
+    ['an object under a symbol', (order) => ({ [Symbol('order')]: order })],
     ['an object in a Set', (order) => ({ orders: new Set([order]) })],
     ['an object in a Map', (order) => ({ orders: new Map([[1, order]]) })],
   ])('if the run has changed %s', async (_, toItem) => {
@@ -166,14 +167,17 @@ describe('nothing repeats', () => {
     expect([shop.runs.length, await stored()]).toEqual([1, '']);
   });
 
-  it('if the run has changed the entries of a Map in an item', async () => {
+  it.each<[string, (item: { ids: Map<string, number>; due: Date }) => unknown]>([
+    ['the entries of a Map', ({ ids }) => ids.set('order', 1)],
+    ['a Date', ({ due }) => due.setTime(1)],
+  ])('if the run has changed %s in an item', async (_, change) => {
     const { shop } = await start();
-    const ids = new Map<string, number>();
+    const item = { ids: new Map<string, number>(), due: new Date(0) };
     shop.during = () => {
-      ids.set('order', 1);
+      change(item);
       throw new Error('bad item');
     };
-    const outcomes = await Promise.all([1, 2].map(() => toOutcome(shop.sell(1, [{ ids } as never]))));
+    const outcomes = await Promise.all([1, 2].map(() => toOutcome(shop.sell(1, [item as never]))));
     expect([outcomes, shop.runs.length]).toEqual([['LOCK_USAGE', 'LOCK_USAGE'], 1]);
   });
 
