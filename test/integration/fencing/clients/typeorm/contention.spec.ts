@@ -4,14 +4,7 @@ import type { DataSource, Logger } from 'typeorm';
 import { fencedTransaction } from '../../../../../lib/backends/typeorm/index.js';
 import { guard } from '../../../../../lib/fencing/index.js';
 import { rounds } from '../../../../support/rounds.js';
-import {
-  FencingFixture,
-  createLocker,
-  acquireOlderAndNewer,
-  sell,
-  readSold,
-  createStock,
-} from '../../fencing.fixture.js';
+import { FencingFixture, createLocker, sell, readSold, createStock } from '../../fencing.fixture.js';
 
 const silentLogger: Logger = {
   logQuery: () => undefined,
@@ -43,9 +36,14 @@ describe.each(['postgres', 'mariadb'] as const)('concurrent fenced transactions 
   it.each(['commits', 'rolls back'])(
     `the newer holder succeeds in ${RUNS} runs when the older one %s`,
     async (outcome) => {
+      // All runs share these. The timers of a thousand lockers would occupy half a core.
+      const [paused, successor] = [createLocker(), createLocker()];
       const run = async (): Promise<void> => {
         const { id, key } = await createStock(dataSource);
-        const { older, newer } = await acquireOlderAndNewer(key);
+        await using older = await paused.acquire(key);
+        // Tokens follow the clock.
+        await sleep(2);
+        await using newer = await successor.acquire(key);
         // Create the fence row first. Otherwise guard() would insert it inside its transaction, which causes deadlocks
         // on MariaDB.
         await fencedTransaction(dataSource, older, () => Promise.resolve());
