@@ -129,8 +129,9 @@ describe('zookeeper: error replies', () => {
 
   describe('with a missing permission', () => {
     it('leaves no node in a queue that it cannot read', async () => {
-      await locker.using(key, () => Promise.resolve());
+      // A lock would create a container node, which the server deletes with its permissions once it is empty.
       await fixture.admin.createPath(`/locks/${key}`);
+      await locker.using(key, () => Promise.resolve());
       await fixture.admin.setPermissions(`/locks/${key}`, 'cda');
       for (let i = 0; i < 2; i++)
         await expect(locker.tryAcquire(key)).rejects.toMatchObject({ code: 'LOCK_BACKEND', transient: false });
