@@ -2,9 +2,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { memory } from '../../../lib/backends/memory/index.js';
 import { type Lease, Locker } from '../../../lib/core/index.js';
 
+const lockers: Locker[] = [];
+
+// Otherwise, their leases would be renewed until the Jest worker exits, and slow down its later specs.
+afterAll(() => Promise.all(lockers.map((locker) => locker.close({ drain: 0 }))));
+
 /** Creates a locker with its own memory backend, so it can acquire a key that another locker holds. */
 export function createLocker({ strict = false } = {}): Locker {
-  return new Locker(memory({ singleProcess: true }), { lease: '30s', strict });
+  const locker = new Locker(memory({ singleProcess: true }), { lease: '30s', strict });
+  lockers.push(locker);
+  return locker;
 }
 
 /** Returns a lease whose token is larger than all earlier ones, because the tokens of new backends follow the clock. */
