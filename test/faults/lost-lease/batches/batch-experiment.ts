@@ -154,7 +154,9 @@ export class BatchExperiment {
       id,
       steps,
       toxic,
-      calls: new Calls(HOLDER_ITEMS.map((item) => counter[method](id, [{ ...item, steps }]))),
+      calls: new Calls(
+        HOLDER_ITEMS.map((item) => counter[method](id, [{ ...item, slowWork: () => steps.slowWork() }])),
+      ),
     };
   }
 

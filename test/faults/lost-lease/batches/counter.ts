@@ -1,7 +1,6 @@
 import { Inject, Injectable } from '@nestjs/common';
 import { Locked } from 'nestjs-locked';
 import { DECLINED, type TestClient } from '../../../integration/fencing/clients/rules/rule.js';
-import type { Steps } from './steps.js';
 
 export const CLIENT = Symbol('client');
 
@@ -9,7 +8,8 @@ export const CLIENT = Symbol('client');
 export interface Item {
   readonly digit: number;
   readonly isBad?: boolean;
-  readonly steps?: Steps;
+  /** A function, because a run does not repeat once an object in its items has changed. */
+  readonly slowWork?: () => Promise<void>;
 }
 
 export const toResult = ({ digit }: Item): string => `raised digit ${digit}`;
@@ -38,7 +38,7 @@ export class Counter {
   private async run(id: number, items: readonly Item[]): Promise<string[]> {
     this.runs.set(id, [...(this.runs.get(id) ?? []), items.map(({ digit }) => digit)]);
     const balance = Number(await this.client.read(id));
-    await items[0]?.steps?.slowWork();
+    await items[0]?.slowWork?.();
     await this.client.write(
       id,
       items.reduce((sum, { digit }) => sum + 10 ** digit, balance),
