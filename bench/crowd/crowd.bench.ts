@@ -8,15 +8,14 @@ import { ENGINE_NAMES } from '../sql/support/cases.js';
 import { withSqlServer } from '../sql/support/with-sql-server.js';
 import type { Benchmark, Measure, Metrics } from '../support/benchmark.js';
 import { percentile } from '../support/statistics.js';
+import { getCaseNames, OVERLOAD, RATES } from './cases.js';
 import { startCpuMeter } from './cpu-meter.js';
 import { type ShopInstance, withShops } from './shop-instances.js';
 
-/** Buyers per second. The result is the highest rate that does not saturate the machine. */
-const RATES = [400, 200, 100];
-const OVERLOAD = 5;
 const BUYERS_PER_ITEM = 5;
 const INSTANCES = 2;
 const WARM_UP_RATE = 100;
+const CONNECTION_FAILED = 0;
 
 interface Sale {
   readonly sku: string;
@@ -53,8 +52,8 @@ export function crowd(engine: SqlEngine): Benchmark {
     better: 'less',
     cases: Object.fromEntries(
       RATES.flatMap((rate) => [
-        [`${rate}/s`, createCase(rate)],
-        [`${OVERLOAD} × ${rate}/s`, createCase(OVERLOAD * rate)],
+        [getCaseNames(rate).normal, createCase(rate)],
+        [getCaseNames(rate).overload, createCase(OVERLOAD * rate)],
       ]),
     ),
   };
@@ -74,7 +73,9 @@ async function sell(database: string, shops: readonly ShopInstance[], sale: Sale
   const times = responses.map(({ ms }) => ms);
   const listTimes = (status: number): number[] =>
     responses.filter((each) => each.status === status).map(({ ms }) => ms);
-  const [sold, refused, unavailable] = [listTimes(201), listTimes(409), listTimes(503)];
+  const [sold, unavailable] = [listTimes(201), listTimes(503)];
+  const unexpected = responses.find(({ status }) => ![CONNECTION_FAILED, 201, 409, 503].includes(status));
+  if (unexpected) throw new Error(`An order got status ${unexpected.status}.`);
   await checkAccounts(database, sale.sku, stock, sold.length);
   return {
     'p99 ms': percentile(times, 99),
@@ -82,7 +83,7 @@ async function sell(database: string, shops: readonly ShopInstance[], sale: Sale
     sold: sold.length,
     'status 503': unavailable.length,
     'p50 of 503': percentile(unavailable, 50),
-    'other errors': responses.length - sold.length - refused.length - unavailable.length,
+    'no answer': listTimes(CONNECTION_FAILED).length,
     ...cpu,
   };
 }

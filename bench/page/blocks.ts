@@ -1,5 +1,6 @@
 import { formatRatio, formatTable, formatValue } from '../support/format.js';
 import { getMedian, getRatio, LOCKED } from './comparisons.js';
+import { renderCrowdBlocks } from './crowd-blocks.js';
 import { renderFencedBlocks } from './fenced-blocks.js';
 import { renderHeadline } from './headline.js';
 import { renderWaits } from './load-blocks.js';
@@ -64,6 +65,7 @@ function renderEnvironment(): string {
 export function renderBlocks(): Record<string, string> {
   return {
     ...renderSaleBlocks(),
+    ...renderCrowdBlocks(),
     ...renderFencedBlocks(),
     ...renderPeerBlocks(),
     waits: renderWaits(),

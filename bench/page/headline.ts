@@ -11,7 +11,7 @@ const LINES: readonly (Omit<Line, 'values'> & { readonly contestant: Contestant 
   { contestant: 'batch', label: '@Locked with batch', colour: 'blue', isBold: true },
   { contestant: 'locked', label: '@Locked', colour: 'blue' },
   { contestant: 'rowLock', label: 'row lock', colour: 'orange' },
-  { contestant: 'batchByHand', label: 'row lock, batched by hand', colour: 'orange', isDashed: true },
+  { contestant: 'manualBatch', label: 'row lock, batched manually', colour: 'orange', isDashed: true },
   { contestant: 'atomicUpdate', label: 'atomic UPDATE', colour: 'green' },
   { contestant: 'setNx', label: 'SET NX, unfenced', colour: 'grey', isDashed: true },
 ];
@@ -42,7 +42,7 @@ function describeChart(): string {
 export function renderHeadline(): string {
   const [few, many] = [CROWDS[0], LARGEST_CROWD];
   const sales = (contestant: Contestant, buyers: number = many): string => formatValue(getSales(contestant, buyers));
-  const byHand = getSales('batchByHand', many) > getSales('batch', many) ? 'is faster still' : 'is no faster';
+  const manual = getSales('manualBatch', many) > getSales('batch', many) ? 'is faster still' : 'is no faster';
   return [
     `With ${String(many)} buyers for one item, \`batch\` makes **${sales('batch')} sales per second**, and a row lock ${sales('rowLock')}.`,
     '',
@@ -54,6 +54,6 @@ export function renderHeadline(): string {
     '- **Without a crowd, prefer [a row lock](docs/guides/do-i-need-a-lock.md#a-row-lock)** for one short transaction on a row that exists. It is just as safe,',
     `  and makes ${sales('rowLock', few)} sales per second with ${String(few)} buyers, where \`@Locked\` makes ${sales('locked', few)}, or ${sales('batch', few)} with \`batch\`.`,
     '- **[An atomic UPDATE](docs/guides/do-i-need-a-lock.md#an-atomic-update) is simpler**, if your rule fits into one statement.',
-    `- **A row lock with hand-written batching ${byHand}.** You then write the queue, its timeouts and the handling of a bad item.`,
+    `- **A row lock with hand-written batching ${manual}.** You then write the queue, its timeouts and the handling of a bad item.`,
   ].join('\n');
 }

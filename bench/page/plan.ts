@@ -37,6 +37,9 @@ export const PLAN: readonly PlanEntry[] = [
   { ...entry('fence-round-trips', '', 'pg', 'mysql2', 'typeorm'), rounds: 1 },
   sale('postgres-sale'),
   sale('mariadb-sale'),
+  // A round sends a fixed number of buyers in each case, and takes over three minutes.
+  { ...entry('postgres-crowd', ''), rounds: 1 },
+  { ...entry('mariadb-crowd', ''), rounds: 1 },
   { ...entry('postgres-new-products', ''), seconds: 2 },
   { ...entry('mariadb-new-products', ''), seconds: 2 },
   { ...entry('postgres-cpu', '', '@nestjs/core'), rounds: 5, seconds: 2 },

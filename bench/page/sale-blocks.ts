@@ -20,7 +20,7 @@ const LABELS = {
   setNx: '`SET NX`, unfenced',
   locked: '**`@Locked`**',
   batch: `**\`@Locked\`, \`batch: ${String(BATCH_SIZE)}\`**`,
-  batchByHand: 'row lock, batched by hand',
+  manualBatch: 'row lock, batched manually',
 } satisfies Partial<Record<Contestant, string>>;
 const CONTESTANTS = Object.keys(LABELS) as (keyof typeof LABELS)[];
 

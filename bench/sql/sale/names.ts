@@ -15,7 +15,7 @@ export const CASES = {
   setNx: SET_NX,
   locked: NESTJS_LOCKED,
   batch: `${NESTJS_LOCKED}, batch`,
-  batchByHand: `${ROW_LOCK}, batched by hand`,
+  manualBatch: `${ROW_LOCK}, batched manually`,
   noLock: 'no lock',
 } as const;
 export type Contestant = keyof typeof CASES;

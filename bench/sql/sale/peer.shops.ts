@@ -31,7 +31,7 @@ export async function openPeerShop(peer: Peer, { url, redisUrl }: Urls, retryMs:
     rowLock: () => (id, buyer) => transact(async (tx) => (await storeSales(tx, await lockItem(tx, id), [buyer]))[0]),
     atomicUpdate: () => (id, buyer) => transact((tx) => sellAtomically(tx, id, buyer)),
     setNx: () => createSetNxSeller(transact, redisUrl, retryMs),
-    batchByHand: () => createBatchSeller(transact),
+    manualBatch: () => createBatchSeller(transact),
     noLock: () => (id, buyer) => transact((tx) => sellUnlocked(tx, id, buyer)),
   };
   return { sell: sellers[peer](), read: (id) => dataSource.manager.findOneByOrFail(Item, { id }) };
