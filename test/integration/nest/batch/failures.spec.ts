@@ -145,7 +145,14 @@ describe('nothing repeats', () => {
     ['an item', (order) => order],
     ['an object in an item', (order) => ({ order })],
     ['an object in nested arrays', (order) => [{ orders: [order] }]],
-    ['an object in a nested class instance', (order) => ({ cart: Object.assign(new (class Cart {})(), { order }) })],
+    [
+      'an object in a nested class instance',
+      (order) => ({
+        cart: new (class Cart {
+          order = order;
+        })(),
+      }),
+    ],
     ['an object under a symbol', (order) => ({ [Symbol('order')]: order })],
     ['an object in a Set', (order) => ({ orders: new Set([order]) })],
     ['an object in a Map', (order) => ({ orders: new Map([[1, order]]) })],
