@@ -15,6 +15,8 @@ const hasCode = (expected) => (error) => error.code === expected;
 const isBad = (call) => call.items.some((item) => item.isBad);
 /** The errors of the clients have nothing in common. */
 const isOfClient = (error) => error instanceof Error && !String(error.code).startsWith('LOCK_');
+/** The next statement of the run may be the first to notice. Drizzle has its error as the cause. */
+const isAborted = (error) => /cannot commit|abort/.test(`${error.message} ${error.cause?.message}`);
 
 const decline = (item) => Promise.reject(Object.assign(new Error('declined'), { item }));
 const expectOwnError = (call) => isBad(call) && ((error) => call.items.includes(error.item));
@@ -59,7 +61,7 @@ function defineFaults({ db, locks, loseMarker, caughtErrorAborts }) {
     'a database error': { onBadItem: () => db.fail(db.current()), expectError: expectClientError, repeats: true },
     'a caught database error': {
       onBadItem: () => Promise.allSettled([db.fail(db.current())]),
-      expectError: (call) => caughtErrorAborts && isBad(call) && ((error) => /cannot commit|abort/.test(error.message)),
+      expectError: (call) => caughtErrorAborts && isBad(call) && isAborted,
       repeats: caughtErrorAborts,
     },
     'a deferred constraint': {

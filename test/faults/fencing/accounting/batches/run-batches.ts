@@ -17,6 +17,9 @@ import { type Run, runChild } from '../run-accounting.js';
 /** A transaction that writes this text loses the reply to its COMMIT. */
 const LOSE_MARKER = 'lose-reply:';
 
+/** Whether this is only MySQL's reply to a PREPARE, a packet of 12 bytes. Prisma's COMMIT has then not run yet. */
+const isPrepared = (reply: Buffer): boolean => reply.length === 16 && reply.readUIntLE(0, 3) === 12;
+
 function loseMarkedCommits(url: string, onLost: () => void): Toxic {
   // Postgres.js prepares its COMMIT, so only the reply has that word.
   const isPostgres = url.startsWith('postgres:');
@@ -27,7 +30,7 @@ function loseMarkedCommits(url: string, onLost: () => void): Toxic {
         isMarked ||= request.includes(LOSE_MARKER);
         return isMarked && (isPostgres || /\bCOMMIT\b|commitTransaction/.test(request.toString('latin1')));
       },
-      isReply: (reply) => !isPostgres || reply.includes('COMMIT\0'),
+      isReply: (reply) => (isPostgres ? reply.includes('COMMIT\0') : !isPrepared(reply)),
       onLost,
     })();
   };
