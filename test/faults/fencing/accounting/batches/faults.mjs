@@ -15,7 +15,7 @@ const hasCode = (expected) => (error) => error.code === expected;
 const isBad = (call) => call.items.some((item) => item.isBad);
 /** The errors of the clients have nothing in common. */
 const isOfClient = (error) => error instanceof Error && !String(error.code).startsWith('LOCK_');
-/** The next statement of the run may be the first to notice. Drizzle has its error as the cause. */
+/** A later statement of the run can fail because the transaction is aborted. Drizzle wraps that error. */
 const isAborted = (error) => /cannot commit|abort/.test(`${error.message} ${error.cause?.message}`);
 
 const decline = (item) => Promise.reject(Object.assign(new Error('declined'), { item }));
