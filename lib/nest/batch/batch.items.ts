@@ -3,14 +3,16 @@
 import { types } from 'node:util';
 import { LockUsageError } from '../../core/contract/errors.js';
 import { getTarget } from '../../fencing/clients/mikro-orm/mikro-orm.entity.js';
+import { hasMethods } from '../../fencing/transaction/client/transaction-client.js';
 
 /** An item that refers to a request or a client can reach most objects of the application. */
 const MAX_OBJECTS = 10_000;
 
-/** @throws LockUsageError if the item is too large to check, or has a MikroORM entity */
+/** @throws LockUsageError if the item cannot be checked, or has a MikroORM entity */
 export function checkItem(name: string, item: unknown): void {
   const objects = listObjects([item], MAX_OBJECTS);
   const rule = `${name} has the option \`batch\`, so its items must be plain data`;
+  if (objects.some(isDeferred)) throw new LockUsageError(`${rule}, without a promise, an iterator or a stream.`);
   // After a rollback, MikroORM would take such an entity for stored, and a repeat would not insert it.
   if (objects.some(getTarget)) throw new LockUsageError(`${rule}, not MikroORM entities.`);
   if (objects.length > MAX_OBJECTS)
@@ -33,12 +35,18 @@ function listObjects(roots: readonly unknown[], limit = Infinity): object[] {
 }
 
 function listContents(object: object): unknown[] {
-  if (Array.isArray(object)) return [...(object as unknown[])];
-  if (types.isDate(object)) return [object.getTime()];
-  if (types.isMap(object) || types.isSet(object)) return [...object.entries()].flat();
-  // Unlike Object.entries(), this includes symbol keys.
+  // The copy includes symbol keys, and omits the holes of an array.
   const copy: Record<PropertyKey, unknown> = { ...object };
-  return Reflect.ownKeys(copy).flatMap((key) => [key, copy[key]]);
+  const properties = Reflect.ownKeys(copy).flatMap((key) => [key, copy[key]]);
+  if (types.isDate(object)) return [...properties, object.getTime()];
+  if (types.isMap(object) || types.isSet(object)) return [...properties, ...[...object.entries()].flat()];
+  return properties;
+}
+
+/** Returns whether the object delivers its values later or only once, so that they cannot be checked. */
+function isDeferred(object: object): boolean {
+  const isIterator = Symbol.iterator in object && hasMethods(object, 'next');
+  return isIterator || types.isPromise(object) || Symbol.asyncIterator in object;
 }
 
 function isData(value: unknown): value is object {

@@ -154,6 +154,10 @@ describe('nothing repeats', () => {
       }),
     ],
     ['an object under a symbol', (order) => ({ [Symbol('order')]: order })],
+    ['a property of an array', (order) => Object.assign([], { order })],
+    ['a property of a Map', (order) => Object.assign(new Map(), { order })],
+    ['a property of a Set', (order) => Object.assign(new Set(), { order })],
+    ['a property of a Date', (order) => Object.assign(new Date(0), { order })],
     ['an object in a Set', (order) => ({ orders: new Set([order]) })],
     ['an object in a Map', (order) => ({ orders: new Map([[1, order]]) })],
   ])('if the run has changed %s', async (_, toItem) => {

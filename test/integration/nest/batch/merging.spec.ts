@@ -1,4 +1,6 @@
+import assert from 'node:assert';
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
+import { Readable } from 'node:stream';
 import { ObjectId, UUID } from 'mongodb';
 import { afterCommit, currentLease, detached, lockChannels } from 'nestjs-locked';
 import { LockOpenTelemetryModule } from 'nestjs-locked/opentelemetry';
@@ -79,6 +81,30 @@ describe('the calls of a run', () => {
       message: expect.stringContaining('more than 10000 objects'),
     });
     expect(shop.runs).toHaveLength(1);
+  });
+
+  it('can have an array whose only index is a large ID', async () => {
+    const { shop } = await start();
+    shop.during = (items) => items.map(() => 'sold');
+    const quantities = Object.assign([], { 4_000_000_000: 1 });
+    // A check that reads every index fails here, before it exhausts the memory.
+    Object.defineProperty(quantities, 0, { get: () => assert.fail('The check reads every index.') });
+    const calls = [1, 2].map(() => shop.sell(1, [{ quantities } as never]));
+    expect(await Promise.all(calls)).toEqual([['sold'], ['sold']]);
+  });
+
+  it.each<[string, () => object]>([
+    ['a promise', () => Promise.resolve({})],
+    ['an iterator', () => new Map([[1, 'a']]).values()],
+    ['a stream', () => Readable.from(['a'])],
+    ['a web stream', () => new ReadableStream()],
+  ])('cannot have %s in an item', async (_, create) => {
+    const { shop } = await start();
+    await expect(shop.sell(1, [{ lines: create() } as never])).rejects.toMatchObject({
+      code: 'LOCK_USAGE',
+      message: expect.stringContaining('without a promise, an iterator or a stream'),
+    });
+    expect(shop.runs).toEqual([]);
   });
 
   it.each([['a'], [undefined], [new Set(['a'])]])('cannot have %p as their list', async (list) => {
