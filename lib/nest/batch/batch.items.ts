@@ -35,7 +35,9 @@ function listObjects(roots: readonly unknown[], limit = Infinity): object[] {
 }
 
 function listContents(object: object): unknown[] {
-  // The copy includes symbol keys, and omits the holes of an array.
+  // Iterating would visit every hole of a sparse array, and listing the keys is slow for a large one.
+  if (Array.isArray(object)) return [object.length, ...Object.values<unknown>(object)];
+  // Unlike Object.entries(), this includes symbol keys.
   const copy: Record<PropertyKey, unknown> = { ...object };
   const properties = Reflect.ownKeys(copy).flatMap((key) => [key, copy[key]]);
   if (types.isDate(object)) return [...properties, object.getTime()];

@@ -178,12 +178,13 @@ describe('nothing repeats', () => {
     expect([shop.runs.length, await stored()]).toEqual([1, '']);
   });
 
-  it.each<[string, (item: { ids: Map<string, number>; due: Date }) => unknown]>([
+  it.each<[string, (item: { ids: Map<string, number>; due: Date; slots: unknown[] }) => unknown]>([
     ['the entries of a Map', ({ ids }) => ids.set('order', 1)],
     ['a Date', ({ due }) => due.setTime(1)],
+    ['only the length of an array', ({ slots }) => (slots.length = 1)],
   ])('if the run has changed %s in an item', async (_, change) => {
     const { shop } = await start();
-    const item = { ids: new Map<string, number>(), due: new Date(0) };
+    const item = { ids: new Map<string, number>(), due: new Date(0), slots: [] };
     shop.during = () => {
       change(item);
       throw new Error('bad item');
