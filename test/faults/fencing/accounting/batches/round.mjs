@@ -31,7 +31,8 @@ export class Round {
       const tenant = id < 2 ? 'a' : this.pick(['a', 'a', 'a', 'b']);
       const length = this.pick(id < 2 ? [1, 2] : [1, 1, 1, 1, 2, 2, 3, BATCH_SIZE + 1]);
       const call = { id, tenant, outcome: 'running' };
-      call.items = Array.from({ length }, () => ({ call, isBad: false }));
+      // The call holds a promise, which an item's enumerable properties must not reach.
+      call.items = Array.from({ length }, () => Object.defineProperty({ isBad: false }, 'call', { value: call }));
       const isBad = id < 2 ? id === firstBad : this.pick([true, false, false, false, false, false]);
       this.pick(call.items).isBad = isBad && fault.onBadItem !== undefined;
       return call;
