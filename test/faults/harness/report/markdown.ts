@@ -34,7 +34,7 @@ export function formatSources(results: readonly Pick<Cell, 'commit' | 'machine'>
   const commits = [...new Set(results.map(({ commit }) => `\`${commit}\``))];
   const code =
     commits.length > 1
-      ? `commits ${distinct(commits)}, which have the same library code`
+      ? `commits ${distinct(commits)}, which do not differ in the measured code`
       : `commit ${distinct(commits)}`;
   return `Measured on ${code} (${distinct(results.map(({ machine }) => machine))})`;
 }
