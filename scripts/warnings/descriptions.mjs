@@ -124,6 +124,10 @@ export const DESCRIPTIONS = {
     'Key template … has :id, which is literal text',
     'The template names a parameter in the style of a route, as in `orders/:id`. Calls with different values share one lock. Write a placeholder: `orders/<id>`.',
   ],
+  'key-unfilled-template': [
+    'The key … looks like a template',
+    'Only decorators fill in placeholders. Build the key with `formatKey`.',
+  ],
   'key-renamed-parameter': [
     'Key template … may lock the wrong argument',
     'Unsafe if a [bundler](../guides/integrations.md#bundling) has turned `(id, id2)` into `(id2, id22)`: `<id2>` then locks the first argument. Use the position, such as `<1>`, or `@LockKey()`.',
@@ -200,6 +204,11 @@ export const DESCRIPTIONS = {
     'nestjs-locked relies on …',
     'Another package has changed its internals, so event handlers share a lease, or jobs lose their locks at shutdown. Upgrade this package.',
   ],
+  'module-batch-under-lock': [
+    'Calls of … cannot share a run',
+    'A call that holds another lock runs alone. Call the method outside that lock.',
+  ],
+  'module-nestjs-version': ['NestJS … is not supported', 'Upgrade to NestJS 11 or 12.'],
   'mongodb-no-ttl-index': [
     'The MongoDB collection … has no TTL index',
     'The backend could not create the index, and `detail` says why. Locks work, but the documents of idle keys are never deleted. [Grant `createIndex`](../backends/mongodb.md#privileges-and-startup-checks), or run the command in the message.',
@@ -208,6 +217,7 @@ export const DESCRIPTIONS = {
     'This MongoDB cluster is sharded',
     "A `mongos` whose clock is ahead can grant a lock that is still held. [Keep the routers' clocks in sync](../backends/mongodb.md#sharded-clusters), and use fencing.",
   ],
+  'mongodb-driver-version': ['mongodb … drops the write concern', 'Upgrade the driver.'],
   'redis-eviction': [
     'Redis may evict locks',
     'When its memory is full, Redis may delete a lock that is held. Set `maxmemory-policy` to `noeviction`, or use another server for locks.',
@@ -244,6 +254,16 @@ export const DESCRIPTIONS = {
     'The Redis user is not allowed to run …',
     'The user is restricted to a namespace, and lacks these commands. Grant the [required privileges](../../SECURITY.md).',
   ],
+  'redis-connection-ignored': [
+    '`connection` has no address',
+    'The backend connects to localhost. Use `url` or `client`.',
+  ],
+  'redis-connection-default': [
+    '`connection` has no address',
+    'The ignored address is the default one. Use `url` or `client`.',
+  ],
+  'redis-sentinel-unwatched': ['No Sentinel can be watched', 'A planned failover can give a key two holders.'],
+  'redis-sentinel-client': ['A Sentinel client cannot follow a planned failover', 'Use `url` or `connection`.'],
   'reentrancy-unawaited-call': [
     '… its holder does not seem to wait for that call',
     'Unsafe, unless the holder [waits in a way that the check cannot see](edge-cases.md#the-check-for-unawaited-calls). Start the call inside `detached()`, or set `reentrant: false`. If the holder does wait, set `reentrant: true`.',
@@ -336,4 +356,5 @@ export const DESCRIPTIONS = {
     'ZooKeeper negotiated a session timeout of …',
     "The servers do not allow the requested `session`. Their value decides how long the locks of a dead process remain. Set `session` between the servers' `minSessionTimeout` and `maxSessionTimeout`, or change those limits.",
   ],
+  'zookeeper-hosts-in-chroot': ['The chroot contains a comma', 'Write the chroot once, after the last host.'],
 };

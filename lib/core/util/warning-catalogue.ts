@@ -34,6 +34,7 @@ export const WARNINGS = {
   'job-end-unrecorded': 'notice',
   'job-given-up': 'notice',
   'key-route-style': 'notice',
+  'key-unfilled-template': 'notice',
   'key-renamed-parameter': 'unsafe',
   'key-spelling': 'unsafe',
   'key-escaped-and-unescaped': 'unsafe',
@@ -53,8 +54,11 @@ export const WARNINGS = {
   'module-request-scoped': 'unsafe',
   'module-unlocked-override': 'unsafe',
   'module-missing-internal': 'unsafe',
+  'module-batch-under-lock': 'notice',
+  'module-nestjs-version': 'notice',
   'mongodb-no-ttl-index': 'notice',
   'mongodb-sharded': 'notice',
+  'mongodb-driver-version': 'notice',
   'redis-eviction': 'error',
   'redis-key-prefix': 'unsafe',
   'redis-duplicate-nodes': 'error',
@@ -64,6 +68,10 @@ export const WARNINGS = {
   'redis-subscribe-denied': 'notice',
   'redis-keys-denied': 'notice',
   'redis-commands-denied': 'notice',
+  'redis-connection-ignored': 'unsafe',
+  'redis-connection-default': 'notice',
+  'redis-sentinel-unwatched': 'notice',
+  'redis-sentinel-client': 'notice',
   'reentrancy-unawaited-call': 'unsafe',
   'reentrancy-lock-order': 'notice',
   'reentrancy-handler-joined': 'unsafe',
@@ -87,6 +95,7 @@ export const WARNINGS = {
   'url-ambiguous': 'notice',
   'zookeeper-unencrypted': 'notice',
   'zookeeper-session-timeout': 'notice',
+  'zookeeper-hosts-in-chroot': 'unsafe',
 } as const satisfies Record<string, 'notice' | 'unsafe' | 'error'>;
 
 export type WarningId = keyof typeof WARNINGS;
