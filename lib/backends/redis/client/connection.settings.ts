@@ -1,4 +1,5 @@
 import type { ClusterOptions, RedisOptions } from 'ioredis';
+import { TIMEOUT_SHARES } from '../../../core/contract/timeout-shares.js';
 import { exponentialDelay } from '../../../core/util/retry.js';
 
 /**
@@ -21,6 +22,21 @@ export const CONNECTION_SETTINGS: RedisOptions = {
 /** The socket timeout closes an unresponsive connection, which would otherwise go unnoticed. */
 export function getTimeoutSettings(timeoutMs: number): RedisOptions {
   return { connectTimeout: timeoutMs, socketTimeout: timeoutMs };
+}
+
+/** Returns the ioredis options for a single server or Sentinel. The user's options override the defaults. */
+export function getClientOptions(options: RedisOptions, timeoutMs: number): RedisOptions {
+  // ioredis asks one Sentinel at a time, and by default waits for ever. This leaves half of the time for the next one.
+  const sentinelTimeoutMs = (TIMEOUT_SHARES.redisConnect * timeoutMs) / 2;
+  return {
+    ...CONNECTION_SETTINGS,
+    ...getTimeoutSettings(timeoutMs),
+    ...options,
+    sentinelCommandTimeout: options.sentinelCommandTimeout ?? sentinelTimeoutMs,
+    // The detector reacts too late to protect locks. On ioredis 5, it crashes the process if a Sentinel hangs or
+    // rejects the password.
+    failoverDetector: false,
+  };
 }
 
 export const CLUSTER_SETTINGS: ClusterOptions = {

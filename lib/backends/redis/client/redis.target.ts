@@ -1,7 +1,7 @@
 import type { Cluster, Redis, RedisOptions } from 'ioredis';
 import { checkDriverVersion } from '../../../core/backend/driver-package.js';
 import { LockOptionsError } from '../../../core/contract/errors.js';
-import { CONNECTION_SETTINGS, getTimeoutSettings } from './connection.settings.js';
+import { getClientOptions } from './connection.settings.js';
 import { applyWorkarounds } from './ioredis.workarounds.js';
 import { isNodeRedis, type NodeRedis, NodeRedisClient } from './node-redis.client.js';
 import type { ClientSource, Ioredis } from './redis.connections.js';
@@ -67,10 +67,10 @@ export function createClientSource(options: RedisTarget, ioredis: Ioredis): Clie
     };
   }
   if (connection !== undefined) {
-    const settings = { ...CONNECTION_SETTINGS, ...connection };
+    const settings = { ...connection };
     return {
       isCluster: false,
-      create: (timeoutMs) => applyWorkarounds(new ioredis.Redis({ ...getTimeoutSettings(timeoutMs), ...settings })),
+      create: (timeoutMs) => applyWorkarounds(new ioredis.Redis(getClientOptions(settings, timeoutMs))),
     };
   }
   if (typeof url !== 'string') throw new LockOptionsError('url', 'must be a string, such as redis://localhost:6379.');

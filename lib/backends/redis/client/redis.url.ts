@@ -2,7 +2,7 @@ import type { RedisOptions } from 'ioredis';
 import { LockOptionsError } from '../../../core/contract/errors.js';
 import { warnIfCredentialsAreAmbiguous, decodeUrlPart, parseHostAndPort } from '../../../core/backend/url-parts.js';
 import { getClusterTls } from './cluster.tls.js';
-import { CLUSTER_SETTINGS, CONNECTION_SETTINGS, getTimeoutSettings } from './connection.settings.js';
+import { CLUSTER_SETTINGS, CONNECTION_SETTINGS, getClientOptions, getTimeoutSettings } from './connection.settings.js';
 import { applyWorkarounds } from './ioredis.workarounds.js';
 import type { ClientSource, Ioredis } from './redis.connections.js';
 
@@ -53,7 +53,7 @@ export function parseRedisUrl(text: string, { Redis, Cluster }: Ioredis): Client
     const options = { ...baseOptions, ...node, db: parseDatabase(url, path) };
     return {
       isCluster: false,
-      create: (timeoutMs) => applyWorkarounds(new Redis({ ...options, ...getTimeoutSettings(timeoutMs) })),
+      create: (timeoutMs) => applyWorkarounds(new Redis(getClientOptions(options, timeoutMs))),
     };
   }
   if (kind.toLowerCase() === '+cluster') {
@@ -78,7 +78,7 @@ export function parseRedisUrl(text: string, { Redis, Cluster }: Ioredis): Client
   };
   return {
     isCluster: false,
-    create: (timeoutMs) => applyWorkarounds(new Redis({ ...options, ...getTimeoutSettings(timeoutMs) })),
+    create: (timeoutMs) => applyWorkarounds(new Redis(getClientOptions(options, timeoutMs))),
   };
 }
 
