@@ -42,7 +42,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [prisma, prisma-rounds, clients, mongodb, mysql, cassandra, kafka]
+        stage: [prisma, prisma-rounds, clients, mongodb, mysql, cassandra, kafka, others]
     container:
       image: node:24-bookworm
       options: --init --shm-size=6g

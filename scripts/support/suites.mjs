@@ -69,6 +69,7 @@ export const ONLY_IN_ALL = [
   'frozen-process.spec.ts', // Freezes a real process for seconds. A unit test covers it with a fake clock.
   'dashboard-page.spec.ts', // Installs Chromium.
   '[^/]+[.]cassandra.spec.ts', // Downloads Cassandra with Maven.
+  '[^/]+[.]extras.spec.ts', // Takes too long for every run, usually because it restarts replicated servers.
   'old-program.spec.ts', // Checks a fixture of other specs.
   'flash-sale-under-faults.spec.ts', // Combines faults that other specs inject one at a time.
 ];
@@ -130,7 +131,7 @@ const FULL_STAGES = {
 /** Selects Prisma's tests in the specs that test every client. */
 export const ONLY_PRISMA = '--testNamePattern=Prisma';
 
-/** The quick rounds of what needs a large download. Some specs of MongoDB and Cassandra keep every core busy. */
+/** The quick rounds of what needs a large download or much time. The specs of a serial stage keep every core busy. */
 const EXTRA_STAGES = {
   prisma: [within(PRISMA), except(TIMING)],
   'prisma-rounds': [
@@ -145,6 +146,7 @@ const EXTRA_STAGES = {
   mysql: [within('mysql-8.spec.ts')],
   cassandra: [within('*.cassandra.spec.ts'), '--maxWorkers=1'],
   kafka: [within('kafka.spec.ts')],
+  others: [within('*.extras.spec.ts'), '--maxWorkers=1'],
 };
 
 /** The Jest runs of each command: stage name and arguments. */
