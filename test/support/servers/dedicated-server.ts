@@ -40,6 +40,11 @@ export abstract class DedicatedServer {
     return this.server.kill();
   }
 
+  /** Shuts the server down as an operator does. `restart('kept')` starts it again. */
+  shutDown(signal: 'SIGTERM' | 'SIGINT' = 'SIGTERM'): Promise<void> {
+    return this.server.shutDown(signal);
+  }
+
   /** Restarts the server on the same port, with or without its data. Kills it first if it is still running. */
   restart(data: 'kept' | 'lost'): Promise<void> {
     return this.server.restart(data);

@@ -13,7 +13,7 @@ export const POSTGRES: ServerDefinition = {
   ...PROGRAMS.postgres,
   refusesRoot: true,
   containerPort: 5432,
-  ready: /database system is ready to accept connections/,
+  ready: /database system is ready to accept (read-only )?connections/,
   prepare,
   arguments: (port, folder) => [
     ...['-D', dataFolder(folder), '-p', String(port)],
@@ -26,7 +26,7 @@ export const POSTGRES: ServerDefinition = {
 };
 
 /** A subfolder of the server's folder, because initdb requires an empty directory. */
-function dataFolder(folder: string): string {
+export function dataFolder(folder: string): string {
   return join(folder, 'data');
 }
 

@@ -9,6 +9,8 @@ export interface RunningProgram {
   signal(signal: 'SIGSTOP' | 'SIGCONT'): void;
   /** Kills the process with SIGKILL, and resolves when it has exited. Safe to call twice. */
   kill(): Promise<void>;
+  /** Sends the signal that asks the process for an orderly shutdown, and resolves when it has exited. */
+  shutDown(signal: 'SIGTERM' | 'SIGINT'): Promise<void>;
 }
 
 export interface Account {
@@ -44,6 +46,10 @@ export async function runProgram(
     signal: (signal) => signalTree(child, signal),
     kill: async () => {
       signalTree(child, 'SIGKILL');
+      await ended;
+    },
+    shutDown: async (signal) => {
+      child.kill(signal);
       await ended;
     },
   };

@@ -52,6 +52,11 @@ export class ServerProgram {
     return this.running.kill();
   }
 
+  /** Shuts the server down in an orderly way. Its data folder is kept. */
+  shutDown(signal: 'SIGTERM' | 'SIGINT'): Promise<void> {
+    return this.running.shutDown(signal);
+  }
+
   /** Restarts the server on the same port, with or without its data. */
   async restart(data: 'kept' | 'lost'): Promise<void> {
     await this.kill();

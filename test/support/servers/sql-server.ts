@@ -1,9 +1,12 @@
 import { DedicatedServer } from './dedicated-server.js';
+import type { PrepareContext } from './server-definition.js';
 import type { ServerProgram } from './server-program.js';
 import { ADMIN, LOCKER, sqlUrl } from './sql-accounts.js';
 import { ENGINES, createSqlDefinition, type SqlEngine, type SqlOptions } from './sql-engines.js';
 import { stopOnFailure } from './start-together.js';
 import { withSql, type Query } from '../clients/with-sql.js';
+
+type Prepare = (context: PrepareContext) => Promise<void>;
 
 /** A PostgreSQL or MariaDB server dedicated to one spec. */
 export class SqlServer extends DedicatedServer {
@@ -18,6 +21,11 @@ export class SqlServer extends DedicatedServer {
     const server = new SqlServer(engine, await DedicatedServer.launch(createSqlDefinition(engine, options)));
     await stopOnFailure([server], () => server.#createLockerUser());
     return server;
+  }
+
+  /** Starts a server whose `prepare` copies the data of another server, including its users. */
+  static async startCopy(engine: SqlEngine, prepare: Prepare, options?: SqlOptions): Promise<SqlServer> {
+    return new SqlServer(engine, await DedicatedServer.launch({ ...createSqlDefinition(engine, options), prepare }));
   }
 
   /**
