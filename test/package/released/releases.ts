@@ -9,6 +9,7 @@ export const RELEASES = [
   'ad8be29', // 1.2.0, storage format 4
   'bd24dd5', // 1.3.0, storage format 5
   '031086b', // 1.4.0, storage format 5
+  '925d961', // 1.5.0, storage format 5
 ] as const;
 
 export type Release = (typeof RELEASES)[number];
