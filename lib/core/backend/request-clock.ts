@@ -3,6 +3,9 @@
  *
  * Only a long block counts. A process reads its replies between short ones, so they do not make a request fail, and
  * counting them would delay the report of a real outage in every busy process. Leases and `wait` use real time.
+ *
+ * Looking for blocks takes a frequent timer. A request therefore stops it when it ends, so that the periodic requests of
+ * an idle holder do not keep it running.
  */
 
 import { LockBackendError } from '../contract/errors.js';
@@ -45,14 +48,25 @@ export class RequestClock {
   /** Calls `onTimeout` when the process has run for `ms`, and has read the replies that arrived in that time. */
   startTimeout(ms: number, onTimeout: () => void): ClockTimer {
     const startedAt = this.clock.mono();
-    const blockedAtStartMs = this.watch(startedAt, ms);
+    const blockedAtStartMs = this.#beginRequest(startedAt);
+    let hasEnded = false;
+    const cancel = (): void => {
+      if (hasEnded) return;
+      hasEnded = true;
+      timer.cancel();
+      this.#responsive.release();
+    };
     const check = (now: number): void => {
       const dueAt = startedAt + ms + (this.getBlockedMs(now) - blockedAtStartMs);
-      if (dueAt > now) timer = this.clock.at(dueAt, check, { afterIo: true });
-      else onTimeout();
+      if (dueAt > now) {
+        timer = this.clock.at(dueAt, check, { afterIo: true });
+        return;
+      }
+      cancel();
+      onTimeout();
     };
     let timer = this.clock.at(startedAt + ms, check, { afterIo: true });
-    return { cancel: () => timer.cancel() };
+    return { cancel };
   }
 
   /**
@@ -63,7 +77,7 @@ export class RequestClock {
     const startedAt = this.clock.mono();
     const blockedAtStartMs = this.getBlockedMs(startedAt);
     for (let repeats = 0; ; repeats++) {
-      const blockedAtSendMs = this.watch(this.clock.mono());
+      const blockedAtSendMs = this.#beginRequest(this.clock.mono());
       try {
         return await send();
       } catch (error) {
@@ -72,11 +86,20 @@ export class RequestClock {
         const hasTimeLeft = now - startedAt - (blockedMs - blockedAtStartMs) < this.timeoutMs;
         const isTransient = error instanceof LockBackendError && error.transient;
         if (!isTransient || blockedMs <= blockedAtSendMs || !hasTimeLeft || repeats === MAX_REPEATS) throw error;
+      } finally {
+        this.#responsive.release();
       }
     }
   }
 
   close(): void {
     this.#responsive.stop();
+  }
+
+  /** Like {@link watch}, but looks for blocks until the caller releases the responsive clock. */
+  #beginRequest(now: number): number {
+    this.#responsive.endBlock(now);
+    this.#responsive.retain(now);
+    return this.getBlockedMs(now);
   }
 }

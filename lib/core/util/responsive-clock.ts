@@ -12,6 +12,7 @@ export class ResponsiveClock {
   /** When the timer is due, or `Infinity` if it is not set. */
   #tickAt = Infinity;
   #neededUntil = -Infinity;
+  #retainCount = 0;
   #timer: ClockTimer | undefined;
 
   /** @param minBlockMs the clock keeps running during a shorter block */
@@ -38,7 +39,17 @@ export class ResponsiveClock {
     return time;
   }
 
-  /** Records a block whose timer has not fired yet as over. Follow this with {@link start}. */
+  /** Keeps watching the event loop until the matching {@link release}. */
+  retain(now: number): void {
+    this.#retainCount++;
+    this.start(now, 0);
+  }
+
+  release(): void {
+    this.#retainCount--;
+  }
+
+  /** Records a block whose timer has not fired yet as over. Follow this with {@link start} or {@link retain}. */
   endBlock(now: number): void {
     if (!this.#isBlocked(now)) return;
     this.#blockedMs = this.getBlockedMs(now);
@@ -59,7 +70,8 @@ export class ResponsiveClock {
     this.#timer = this.clock.at(this.#tickAt, (firedAt) => {
       this.#blockedMs = this.getBlockedMs(firedAt);
       this.#tickAt = Infinity;
-      if (this.read(firedAt) < this.#neededUntil) this.#schedule(firedAt);
+      const isNeeded = this.#retainCount > 0 || this.read(firedAt) < this.#neededUntil;
+      if (isNeeded) this.#schedule(firedAt);
     });
   }
 }
