@@ -2,12 +2,14 @@ import { setImmediate } from 'node:timers/promises';
 import type { AcquireRequest, Busy, Hold, LockBackend, StoredHold, Wish } from '../../core/contract/backend.js';
 import { deadlineOf } from '../../core/contract/deadline.js';
 import { isLockError, LockBackendError } from '../../core/contract/errors.js';
+import { setReadOnlyCheck } from '../../core/backend/read-only-check.js';
 import { YoungMap } from '../../core/util/young-map.js';
 import { createKeyNames, type KeyNames } from './protocol/key-names.js';
 import { type AcquireArgs, LockOperations } from './protocol/lock.operations.js';
 import { runStartupChecks } from './protocol/startup-checks.js';
 import { RedisConnections, type ClientSource } from './client/redis.connections.js';
 import { toBackendError } from './client/redis.errors.js';
+import { isOnReadOnlyReplica } from './client/replica.check.js';
 import { RedisHold } from './redis.hold.js';
 import { RedisMarks } from './redis.marks.js';
 import { encodeOwner } from './protocol/owner.js';
@@ -71,6 +73,7 @@ export class RedisBackend implements LockBackend, WakeListener {
       () => this.#operations,
       (key) => this.#getKeyNames(key),
     );
+    setReadOnlyCheck(this, () => isOnReadOnlyReplica(this.#connections, this.ownsConnections));
   }
 
   setOperationTimeout(timeoutMs: number): void {

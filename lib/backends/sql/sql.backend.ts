@@ -2,7 +2,9 @@ import type { AcquireRequest, Busy, Hold, LockBackend, StoredHold, Wish } from '
 import { systemClock } from '../../core/util/clock.js';
 import { deadlineOf } from '../../core/contract/deadline.js';
 import { LONG_MARK_LENGTH, type MarkStore } from '../../core/contract/marks.js';
-import { type Dialect, isGrant } from './table/lock-table.js';
+import { setReadOnlyCheck } from '../../core/backend/read-only-check.js';
+import { isReadOnlyError } from '../../sql-common/read-only.js';
+import { type Dialect, isGrant, type LockTable } from './table/lock-table.js';
 import { PROVISIONAL_GRANT_MS, MAX_TURNS } from './table/lock-row.js';
 import { acquireShared } from './shared-locks/acquire-shared.js';
 import { createReleaseChange } from './shared-locks/shared.hold.js';
@@ -46,6 +48,7 @@ export class SqlBackend implements LockBackend {
       replace: (key, ...change) => this.#connection.run((table) => table.marks.replace(key, ...change), key),
     };
     adoptFindings(this, dialect);
+    setReadOnlyCheck(this, () => this.#connection.run(isReadOnly));
   }
 
   /**
@@ -126,5 +129,16 @@ export class SqlBackend implements LockBackend {
 
   close(): Promise<void> {
     return this.#connection.close();
+  }
+}
+
+/** The pool discards a connection that gets this refusal, so the next request can reach a new primary. */
+async function isReadOnly(table: LockTable): Promise<boolean> {
+  try {
+    await table.probeWrite?.();
+    return false;
+  } catch (error) {
+    if (isReadOnlyError(error)) return true;
+    throw error;
   }
 }

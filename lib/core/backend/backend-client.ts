@@ -17,6 +17,7 @@ import type { MarkStore, ReadMark } from '../contract/marks.js';
 import { LockOptionsError, LockShutdownError } from '../contract/errors.js';
 import { type CallHandlers, BackendCall, toLockError } from './backend-call.js';
 import { isUnsent } from './outage-detector.js';
+import { runReadOnlyCheck } from './read-only-check.js';
 import { RequestClock } from './request-clock.js';
 import { getFindings, type StrictMode } from '../diagnostics/strict-mode.js';
 import { withTimeout } from '../util/watchdog.js';
@@ -196,6 +197,11 @@ export class BackendClient {
     await this.#call('ping', undefined, () => this.#checked(() => this.backend.ping(namespace)));
     const pending = this.strict && getFindings(this.backend).pending;
     if (pending) await this.#checked(() => (this.#remainingChecks ??= withTimeout(pending, this.timeoutMs)));
+  }
+
+  /** Whether the server is known to refuse writes. */
+  isReadOnly(): Promise<boolean> {
+    return this.#call('ping', undefined, () => runReadOnlyCheck(this.backend));
   }
 
   async close(): Promise<void> {

@@ -4,6 +4,7 @@ import { type Duration, parseDuration } from '../../core/contract/duration.js';
 import { isLockError, LockNotBoundError, LockOptionsError } from '../../core/contract/errors.js';
 import { assertKnownOptions } from '../../core/contract/option-checks.js';
 import { Locker } from '../../core/locker.js';
+import { getProbe } from '../../core/locker-probe.js';
 import { withTimeout } from '../../core/util/watchdog.js';
 import { describeReplacement, getLocker, LockService } from '../../nest/service/lock.service.js';
 import { BackendStatus } from '../backend-status.js';
@@ -35,8 +36,9 @@ export class LockHealthIndicator {
   /**
    * Reports `down` if the backend does not respond. Use it for readiness, not for liveness.
    *
-   * An overdue job gives `degraded`, or `up` in versions of Terminus without that status. Every instance sees the same
-   * overdue job, so a failure would remove all of them from the load balancer.
+   * An overdue job gives `degraded`, or `up` in versions of Terminus without that status. So does a Redis or SQL server
+   * that refuses writes, with `readOnly: true`. Every instance sees the same job or server, so a failure would remove all
+   * of them from the load balancer.
    *
    * @param key the name of this check in the response
    * @throws LockOptionsError if an option is unknown or invalid
@@ -53,10 +55,14 @@ export class LockHealthIndicator {
     const indicator = new HealthIndicatorService().check(key);
     const message = await ping(locker, timeoutMs);
     if (message !== undefined) return indicator.down({ message });
-    if (limitMs === undefined) return indicator.up();
-    const overdueJobs = await findOverdueJobs(locker, limitMs);
-    const isDegraded = overdueJobs.length > 0 && Reflect.has(indicator, 'degraded');
-    return isDegraded ? indicator.degraded({ overdueJobs }) : indicator.up({ overdueJobs });
+    const [readOnly, overdueJobs] = await Promise.all([
+      isReadOnly(locker, timeoutMs),
+      limitMs === undefined ? undefined : findOverdueJobs(locker, limitMs),
+    ]);
+    const details = { ...(readOnly && { readOnly }), ...(overdueJobs && { overdueJobs }) };
+    const hasOverdueJobs = overdueJobs !== undefined && overdueJobs.length > 0;
+    const isDegraded = (readOnly || hasOverdueJobs) && Reflect.has(indicator, 'degraded');
+    return isDegraded ? indicator.degraded(details) : indicator.up(details);
   }
 }
 
@@ -79,6 +85,16 @@ function ping(locker: Locker, timeoutMs: number): Promise<string | undefined> {
     `The lock backend is unavailable (${isLockError(error) ? error.code : 'UNKNOWN'}).`;
   const problem = locker.ping().then(() => undefined, onError);
   return withTimeout(problem, timeoutMs, { onTimeout });
+}
+
+/** The server has just answered a ping, so a check that fails or is late does not make the backend `down`. */
+function isReadOnly(locker: Locker, timeoutMs: number): Promise<boolean> {
+  const { client, telemetry } = getProbe(locker).context;
+  const answer = client.isReadOnly().catch((error: unknown) => {
+    telemetry.backgroundError('health check', error);
+    return false;
+  });
+  return withTimeout(answer, timeoutMs, { onTimeout: () => false });
 }
 
 /** Returns one entry for each label, with the longest delay of the jobs that share it. */

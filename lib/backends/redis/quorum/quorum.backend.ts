@@ -1,6 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import type { AcquireRequest, Busy, Hold, LockBackend } from '../../../core/contract/backend.js';
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
+import { setReadOnlyCheck } from '../../../core/backend/read-only-check.js';
 import { acquireOnQuorum } from './quorum.acquire.js';
 import { Quorum } from './quorum.js';
 import type { QuorumNode } from './quorum.node.js';
@@ -22,7 +23,9 @@ export class QuorumBackend implements LockBackend {
   constructor(
     private readonly connect: (timeoutMs: number) => readonly QuorumNode[],
     readonly ownsConnections: boolean,
-  ) {}
+  ) {
+    setReadOnlyCheck(this, () => this.#quorum.lacksWritableMajority());
+  }
 
   setOperationTimeout(timeoutMs: number): void {
     this.#timeoutMs = timeoutMs;

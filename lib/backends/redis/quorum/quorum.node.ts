@@ -7,6 +7,7 @@ import { runStartupChecks } from '../protocol/startup-checks.js';
 import type { RedisClient } from '../client/redis.client.js';
 import { type ClientSource, RedisConnections } from '../client/redis.connections.js';
 import { toBackendError } from '../client/redis.errors.js';
+import { isOnReadOnlyReplica } from '../client/replica.check.js';
 import { NodeFailure } from './quorum.errors.js';
 import type { OnWarning } from '../../../core/backend/backend-warnings.js';
 
@@ -99,6 +100,10 @@ export class QuorumNode {
       this.#startupChecks = undefined;
       throw this.createFailure(isLockError(error) ? error : toBackendError(error));
     }
+  }
+
+  isReadOnly(): Promise<boolean> {
+    return isOnReadOnlyReplica(this.#connections, this.source.userClient === undefined);
   }
 
   async close(): Promise<void> {

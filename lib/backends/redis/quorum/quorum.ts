@@ -69,6 +69,21 @@ export class Quorum {
     return (await collectVotes(requests, { decide, deadline, timeoutError: this.#createTimeoutError })).verdict;
   }
 
+  /** Whether read-only servers, together with any that fail, leave too few servers to grant a lock. */
+  async lacksWritableMajority(): Promise<boolean> {
+    const decide = (votes: readonly Vote<boolean>[]): boolean | undefined => {
+      const answers = votes.filter(hasAnswer).map(({ answer }) => answer);
+      const writable = answers.filter((isReadOnly) => !isReadOnly).length;
+      if (writable >= this.majority) return false;
+      const pending = votes.filter((vote) => vote === undefined).length;
+      if (writable + pending >= this.majority) return undefined;
+      return answers.includes(true);
+    };
+    const requests = this.nodes.map((node) => node.isReadOnly());
+    const deadline = systemClock.mono() + this.maxRoundMs;
+    return (await collectVotes(requests, { decide, deadline, timeoutError: this.#createTimeoutError })).verdict;
+  }
+
   /**
    * Returns the grants if a majority grants the key. Returns `Busy` if a majority refuses it or the vote is split.
    *

@@ -12,7 +12,7 @@ import {
   WRITER_MARKER,
   sharedMarkerSql,
 } from '../table/lock-row.js';
-import { maintenanceStatements, rowColumns, snapshotColumns } from '../table/common.statements.js';
+import { maintenanceStatements, rowColumns, snapshotColumns, writeProbeStatement } from '../table/common.statements.js';
 import { sqlTag } from '../table/statement.js';
 import { MAX_LENGTH_IF_RESERVED } from './owner-column.js';
 import { LOCK_TERM, UNLOCK_TERM } from './session-lock.statements.js';
@@ -288,6 +288,7 @@ WHERE name = :key AND expires_at > ${NOW}`,
 WHERE name = :key AND expires_at > ${NOW} AND wanted_until <= ${NOW} + ${MARKER_GRACE_MS} AND ${OVERFLOW_MS} < :waitedMs`,
 
     ...maintenanceStatements(sql, table, NOW),
+    writeProbe: writeProbeStatement(sql, table),
   };
 }
 

@@ -196,6 +196,10 @@ export class MysqlTable extends MysqlSharedTable implements LockTable {
     await this.runner.select('acquirer', this.sql.ping, {});
   }
 
+  async probeWrite(): Promise<void> {
+    await this.runner.select('acquirer', this.sql.writeProbe, {});
+  }
+
   async close(): Promise<void> {
     void this.sessions.suspend();
     await this.pool.close();

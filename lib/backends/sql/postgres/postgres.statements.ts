@@ -12,7 +12,7 @@ import {
   WRITER_MARKER,
   sharedMarkerSql,
 } from '../table/lock-row.js';
-import { maintenanceStatements, rowColumns, snapshotColumns } from '../table/common.statements.js';
+import { maintenanceStatements, rowColumns, snapshotColumns, writeProbeStatement } from '../table/common.statements.js';
 import { sqlTag } from '../table/statement.js';
 import { holderChannelSql } from './process-channel.js';
 
@@ -376,6 +376,7 @@ WHERE name = :key AND strpos(owner, concat('${ENTRY_END}', :owner::text, '${ENTR
 SELECT ${{ ...rowColumns(NOW), owner: snapshot.owner, isRegistered }} FROM ${table} WHERE name = :key`,
 
     ...maintenanceStatements(sql, table, NOW, '::text'),
+    writeProbe: writeProbeStatement(sql, table),
 
     notify: sql('channel', 'payload')`SELECT pg_notify(:channel, :payload)`,
   };

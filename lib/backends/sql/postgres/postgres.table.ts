@@ -185,6 +185,10 @@ export class PostgresTable implements LockTable {
     await this.#run('acquirer', this.sql.ping, {});
   }
 
+  async probeWrite(): Promise<void> {
+    await this.#run('acquirer', this.sql.writeProbe, {});
+  }
+
   async close(): Promise<void> {
     this.wakeChannel.close();
     await this.pool.close();

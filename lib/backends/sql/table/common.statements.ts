@@ -11,6 +11,11 @@ export function sliceStatement(sql: SqlTag, table: string) {
 SELECT ${{ to: 'name' }} FROM ${table} WHERE name > :after ORDER BY name LIMIT 1 OFFSET ${PURGE_SLICE_ROWS - 1}`;
 }
 
+/** Needs a server that accepts writes, but neither changes nor locks a row. */
+export function writeProbeStatement(sql: SqlTag, table: string) {
+  return sql()`SELECT 1 FROM ${table} WHERE 1 = 0 FOR UPDATE`;
+}
+
 /** The statements that are the same on every engine. `asText` is the cast that a parameter without a type needs. */
 export function maintenanceStatements(sql: SqlTag, table: string, now: string, asText = '') {
   return {

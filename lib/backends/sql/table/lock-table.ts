@@ -111,6 +111,8 @@ export interface LockTable extends SharedLockTable {
   purge(after: string): Awaitable<string | undefined>;
   /** Checks that the table can be queried. */
   ping(): Awaitable<void>;
+  /** Fails if the server is read-only, and changes nothing. Only for engines that have a server. */
+  probeWrite?(): Awaitable<void>;
   /** Closes the connection and wakes every listener. */
   close(): Awaitable<void>;
 }
