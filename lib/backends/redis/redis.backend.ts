@@ -65,7 +65,11 @@ export class RedisBackend implements LockBackend, WakeListener {
 
   constructor(settings: RedisSettings) {
     this.#settings = settings;
-    this.#connections = new RedisConnections(settings.source, settings.minReplicas, () => this.#retryPendingLeaves());
+    this.#connections = new RedisConnections(settings.source, {
+      replicas: settings.minReplicas,
+      onReady: () => this.#retryPendingLeaves(),
+      onWarning: settings.onWarning,
+    });
     this.ownsConnections = settings.source.userClient === undefined;
     this.waits = this.shares = settings.usesQueue;
     this.maxTurns = settings.usesQueue ? 2 ** 16 : 1;

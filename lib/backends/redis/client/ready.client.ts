@@ -5,6 +5,15 @@ import { isErrorReply } from './redis.errors.js';
 /** The number of failed connection attempts after which waiting commands are rejected. */
 const MAX_FAILED_ATTEMPTS = 3;
 
+/** Holds scripts back during a failover, even though their client is connected. */
+export interface SendGate {
+  /** A closed gate never allows anything again. */
+  readonly isClosed: boolean;
+  allows(client: RedisClient): boolean;
+  /** @returns a function that removes the listener */
+  onChange(listener: () => void): () => void;
+}
+
 /**
  * Sends scripts only while the client is connected. Otherwise the driver would queue them for as long as all Sentinels
  * or the whole cluster are unavailable, and send them long after the callers have given up.
@@ -14,12 +23,14 @@ export class ReadyClient implements ScriptClient {
 
   /**
    * @param getConnectionError returns the reason why the client is not connected, if it is known
+   * @param gate must also allow the client to send, if it is given
    * @param scripts runs the scripts; defaults to `client`
    */
   constructor(
     private readonly client: RedisClient,
     private readonly getConnectionError: () => Error | undefined,
     private readonly operationTimeoutMs: number,
+    private readonly gate?: SendGate,
     private readonly scripts: ScriptClient = client,
   ) {}
 
@@ -47,11 +58,17 @@ export class ReadyClient implements ScriptClient {
 
   /** Also true for a client that has ended permanently, because the driver then rejects the command itself. */
   get #canSend(): boolean {
-    return !this.#pendingReady && ['ready', 'end'].includes(this.client.status);
+    return !this.#pendingReady && ['ready', 'end'].includes(this.client.status) && !this.#isHeldBack;
   }
 
+  get #isHeldBack(): boolean {
+    return this.gate !== undefined && !this.gate.allows(this.client);
+  }
+
+  /** One timeout covers both the failover and the connection, so that nothing is sent after its request has timed out. */
   #waitUntilReady(): Promise<void> {
-    const { client } = this;
+    const { client, gate } = this;
+    if (gate?.isClosed) return Promise.reject(this.#createError());
     if (typeof client.status !== 'string') return Promise.reject(new Error('Not a real client: it has no status.'));
     // The user created this client with `lazyConnect` and has not used it yet.
     if (client.status === 'wait') client.connect().catch(() => undefined);
@@ -59,26 +76,44 @@ export class ReadyClient implements ScriptClient {
       let failures = 0;
       const cleanUp = (): void => {
         clearTimeout(timer);
+        removeGateListener?.();
         for (const [event, listener] of Object.entries(listeners)) client.off(event, listener);
       };
       const fail = (): void => {
         cleanUp();
-        const error = this.getConnectionError() ?? new Error('Connection is closed.');
-        // A server without TLS does not answer the handshake, so the driver's error gives no hint of the cause.
-        reject(client.options.tls && !isErrorReply(error) ? new Error(`No TLS connection: ${error.message}`) : error);
+        reject(this.#createError());
       };
+      const resolveIfAllowed = (): void => {
+        if (this.#isHeldBack) return;
+        cleanUp();
+        resolve();
+      };
+      // A failover closes connections on purpose, so only the timeout ends a wait during one.
       const listeners = {
-        ready: () => {
-          cleanUp();
-          resolve();
-        },
+        ready: resolveIfAllowed,
         close: () => {
+          if (this.#isHeldBack) return;
           if (++failures === MAX_FAILED_ATTEMPTS || isErrorReply(this.getConnectionError())) fail();
         },
-        end: fail,
+        end: () => {
+          if (!this.#isHeldBack) fail();
+        },
       };
       const timer = setTimeout(fail, TIMEOUT_SHARES.redisConnect * this.operationTimeoutMs);
       for (const [event, listener] of Object.entries(listeners)) client.on(event, listener);
+      const removeGateListener = gate?.onChange(() => {
+        if (gate.isClosed) fail();
+        else if (client.status === 'ready') resolveIfAllowed();
+      });
     });
+  }
+
+  #createError(): Error {
+    if (this.gate?.isClosed) return new Error('Connection is closed.');
+    const error = this.getConnectionError() ?? new Error('Connection is closed.');
+    if (isErrorReply(error)) return error;
+    if (this.#isHeldBack) return new Error('Failover in progress: the new master has not been reached yet');
+    // A server without TLS does not answer the handshake, so the driver's error gives no hint of the cause.
+    return this.client.options.tls ? new Error(`No TLS connection: ${error.message}`) : error;
   }
 }

@@ -1,6 +1,8 @@
+import type { OnWarning } from '../../../core/backend/backend-warnings.js';
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { TIMEOUT_SHARES } from '../../../core/contract/timeout-shares.js';
 import { withTimeout } from '../../../core/util/watchdog.js';
+import { FailoverGate, usesSentinel } from '../sentinel/failover.gate.js';
 import { ReadyClient } from './ready.client.js';
 import type { RedisClient } from './redis.client.js';
 import { ReplicatedClient } from './replicated.client.js';
@@ -24,6 +26,14 @@ export interface ClientSource {
   readonly userClient?: RedisClient | undefined;
 }
 
+export interface ConnectionsOptions {
+  /** How many replicas must acknowledge grants and renewals. If above 0, both get a dedicated connection. */
+  readonly replicas?: number;
+  /** Called when a connection is ready, after the driver has resent the commands that were in flight. */
+  readonly onReady?: () => void;
+  readonly onWarning?: OnWarning;
+}
+
 /** Follows the default timeout, which is the shortest time that core allows for closing a backend. */
 const QUIT_TIMEOUT_MS = TIMEOUT_SHARES.close * OPERATION_TIMEOUT_MS;
 
@@ -38,6 +48,7 @@ export class RedisConnections {
   timeoutMs = OPERATION_TIMEOUT_MS;
   readonly #ownedClients = new Set<RedisClient>();
   #commands: RedisClient | undefined;
+  #failoverGate: FailoverGate | undefined;
   #disconnectCount = 0;
   #connectionError: Error | undefined;
   readonly #onDisconnect = (): void => {
@@ -45,17 +56,18 @@ export class RedisConnections {
   };
 
   #clientsByRole: Partial<Record<ConnectionRole, ReadyClient>> = {};
+  readonly #replicas: number;
+  readonly #onReady: () => void;
+  readonly #onWarning: OnWarning;
 
-  /**
-   * @param replicas how many replicas must acknowledge grants and renewals. If above 0, both get a dedicated
-   * connection.
-   */
   constructor(
     private readonly source: ClientSource,
-    private readonly replicas = 0,
-    /** Called when a connection is ready, after the driver has resent the commands that were in flight. */
-    private readonly onReady: () => void = () => undefined,
-  ) {}
+    { replicas = 0, onReady = () => undefined, onWarning = () => undefined }: ConnectionsOptions = {},
+  ) {
+    this.#replicas = replicas;
+    this.#onReady = onReady;
+    this.#onWarning = onWarning;
+  }
 
   get isCluster(): boolean {
     return this.source.isCluster;
@@ -79,9 +91,14 @@ export class RedisConnections {
     return this.#connectionError;
   }
 
+  /** Whether the clients of `clientFor()` pause during a Sentinel's failover. It is known once a connection is open. */
+  get followsFailovers(): boolean {
+    return this.#failoverGate !== undefined;
+  }
+
   /** Returns the client that runs the scripts of a role. Without replicas, all roles use the same client. */
   clientFor(role: ConnectionRole): ReadyClient {
-    return (this.#clientsByRole[this.replicas === 0 ? 'releases' : role] ??= this.#createClientFor(role));
+    return (this.#clientsByRole[this.#replicas === 0 ? 'releases' : role] ??= this.#createClientFor(role));
   }
 
   /** Resolves when commands can be sent. Rejects with the connection error. */
@@ -101,19 +118,26 @@ export class RedisConnections {
     };
     for (const event of ['error', 'node error']) client.on(event, onError);
     client.on('ready', () => (this.#connectionError = undefined));
-    client.on('ready', this.onReady);
+    client.on('ready', this.#onReady);
     client.on('end', () => {
       if (this.#ownedClients.has(client)) client.connect().catch(() => undefined);
     });
     this.#ownedClients.add(client);
+    // The user's client cannot be moved to a new master, and its duplicates must stay on the same server.
+    if (usesSentinel(client) && !this.source.userClient) {
+      this.#failoverGate ??= new FailoverGate(client, this.timeoutMs, this.#onWarning);
+      this.#failoverGate.add(client);
+    }
     return client;
   }
 
   async close(): Promise<void> {
     const ownedClients = [...this.#ownedClients];
     this.#ownedClients.clear();
+    this.#failoverGate?.close();
+    this.#failoverGate = undefined;
     for (const event of DISCONNECT_EVENTS) this.#commands?.off(event, this.#onDisconnect);
-    this.#commands?.off('ready', this.onReady);
+    this.#commands?.off('ready', this.#onReady);
     this.#commands = undefined;
     this.#clientsByRole = {};
     await Promise.all(ownedClients.map(closeClient));
@@ -121,20 +145,15 @@ export class RedisConnections {
 
   #createClientFor(role: ConnectionRole): ReadyClient {
     const getConnectionError = (): Error | undefined => this.#connectionError;
-    if (this.replicas === 0 || role === 'releases')
-      return new ReadyClient(this.commands, getConnectionError, this.timeoutMs);
-    const client = this.open();
-    return new ReadyClient(
-      client,
-      getConnectionError,
-      this.timeoutMs,
-      new ReplicatedClient(client, this.replicas, this.timeoutMs),
-    );
+    const waitsForReplicas = this.#replicas > 0 && role !== 'releases';
+    const client = waitsForReplicas ? this.open() : this.commands;
+    const scripts = waitsForReplicas ? new ReplicatedClient(client, this.#replicas, this.timeoutMs) : client;
+    return new ReadyClient(client, getConnectionError, this.timeoutMs, this.#failoverGate, scripts);
   }
 
   #addListeners(client: RedisClient): RedisClient {
     for (const event of DISCONNECT_EVENTS) client.on(event, this.#onDisconnect);
-    if (client === this.source.userClient) client.on('ready', this.onReady);
+    if (client === this.source.userClient) client.on('ready', this.#onReady);
     return client;
   }
 }

@@ -29,6 +29,7 @@ export class QuorumNode {
   #startupChecks: Promise<void> | undefined;
   /** Why the connection closed. `undefined` while connected, and during the first connection attempt. */
   #connectionError: Error | undefined;
+  readonly #onWarning: OnWarning = (id, message) => this.settings.onWarning(id, `${this.#name}: ${message}`);
 
   constructor(
     private readonly index: number,
@@ -36,10 +37,11 @@ export class QuorumNode {
     private readonly settings: NodeSettings,
     timeoutMs: number,
   ) {
-    this.#connections = new RedisConnections(source);
+    this.#connections = new RedisConnections(source, { onWarning: this.#onWarning });
     this.#connections.timeoutMs = timeoutMs;
     const client = (this.#client = this.#connections.commands);
-    this.#operations = new LockOperations(() => client, {
+    const scripts = this.#connections.followsFailovers ? this.#connections.clientFor('grants') : client;
+    this.#operations = new LockOperations(() => scripts, {
       isCluster: client.isCluster,
       gapMs: 0,
       timeoutMs,
@@ -120,10 +122,9 @@ export class QuorumNode {
   }
 
   async #runStartupChecks(namespace: string): Promise<void> {
-    const onWarning: OnWarning = (id, message) => this.settings.onWarning(id, `${this.#name}: ${message}`);
     const [client, operations] = [this.#client, this.#operations];
     const getKeyNames = (key: string): KeyNames => this.#getKeyNames(key);
-    await runStartupChecks({ client, operations, getKeyNames, namespace, strict: false, onWarning });
+    await runStartupChecks({ client, operations, getKeyNames, namespace, strict: false, onWarning: this.#onWarning });
   }
 
   async #run<T>(key: string, work: (operations: LockOperations, names: KeyNames) => Promise<T>): Promise<T> {

@@ -1,0 +1,112 @@
+import type { Socket } from 'node:net';
+import type { Redis } from 'ioredis';
+import type { OnWarning } from '../../../core/backend/backend-warnings.js';
+import { systemClock } from '../../../core/util/clock.js';
+import type { SendGate } from '../client/ready.client.js';
+import type { RedisClient } from '../client/redis.client.js';
+import { FailoverTracker } from './failover.tracker.js';
+import { SentinelWatcher } from './sentinel.watcher.js';
+import { applyNatMap, isConnectedTo, type ServerAddress } from './server.address.js';
+
+/** Only ioredis clients have the option `sentinels`. */
+export function usesSentinel(client: RedisClient): client is RedisClient & Redis {
+  return Boolean(client.options.sentinels);
+}
+
+/**
+ * Applies the decisions of a {@link FailoverTracker} to the connections of one backend: it holds their scripts back
+ * during a failover, and moves them to the new master.
+ *
+ * ioredis cannot be told where to connect. It asks the next Sentinel on each reconnect, and that one may still name the
+ * old master. So every connection is checked after a switch, and reconnects until it has reached the new master.
+ */
+export class FailoverGate implements SendGate {
+  readonly #clients = new Set<Redis>();
+  /** Clients that were told to reconnect. The driver reports them as ready until their socket has closed. */
+  readonly #leavingClients = new Set<object>();
+  /** The sockets that are known to lead to the master of the latest switch. */
+  #verifiedSockets = new WeakSet<Socket>();
+  readonly #listeners = new Set<() => void>();
+  readonly #tracker = new FailoverTracker(systemClock, {
+    onPauseExpired: () => {
+      for (const client of this.#clients) this.#reconnect(client);
+    },
+    onStateChanged: () => {
+      this.#verifiedSockets = new WeakSet();
+      for (const client of this.#clients) void this.#verify(client);
+      this.#notify();
+    },
+  });
+
+  readonly #watcher: SentinelWatcher;
+  #isClosed = false;
+
+  /** @param template a connection to the master, whose options say how to reach the Sentinels */
+  constructor(template: Redis, timeoutMs: number, onWarning: OnWarning) {
+    this.#watcher = new SentinelWatcher(template, timeoutMs, {
+      onAnnouncement: (sentinel, announcement) => this.#tracker.handle(sentinel, announcement),
+      // Without a connection to the master, calls fail with an error of their own.
+      isMasterConnected: () => [...this.#clients].some((client) => client.status === 'ready'),
+      onWarning,
+    });
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  add(client: Redis): void {
+    this.#clients.add(client);
+    client.on('ready', () => void this.#verify(client));
+    client.on('close', () => this.#leavingClients.delete(client));
+  }
+
+  allows(client: RedisClient): boolean {
+    if (this.#isClosed || this.#leavingClients.has(client)) return false;
+    const { kind } = this.#tracker.state;
+    if (kind === 'switched') return usesSentinel(client) && this.#verifiedSockets.has(client.stream);
+    return kind === 'steady';
+  }
+
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#watcher.close();
+    this.#tracker.close();
+    this.#notify();
+  }
+
+  async #verify(client: Redis): Promise<void> {
+    const { state } = this.#tracker;
+    if (state.kind !== 'switched' || client.status !== 'ready') return;
+    const socket = client.stream;
+    // If the master's name cannot be resolved, the next connection is checked again.
+    const isOnMaster = await isOnServer(client, state.master).catch(() => false);
+    const isOutdated = this.#isClosed || this.#tracker.state !== state || client.stream !== socket;
+    if (isOutdated) return;
+    if (isOnMaster) {
+      this.#verifiedSockets.add(socket);
+      this.#notify();
+    } else {
+      this.#reconnect(client);
+    }
+  }
+
+  #reconnect(client: Redis): void {
+    if (client.status !== 'ready' || this.#leavingClients.has(client)) return;
+    this.#leavingClients.add(client);
+    client.disconnect(true);
+  }
+
+  #notify(): void {
+    for (const listener of this.#listeners) listener();
+  }
+}
+
+async function isOnServer(client: Redis, announcedAddress: ServerAddress): Promise<boolean> {
+  return await isConnectedTo(client.stream, applyNatMap(announcedAddress, client.options.natMap));
+}
