@@ -1,19 +1,9 @@
-/** @type {import('jest').Config} */
-export default {
-  globalSetup: './test/support/jest/global-setup.mjs',
-  testEnvironment: './test/support/jest/environment.mjs',
-  // Independent of the number of cores: specs start their own servers and processes, and mostly wait.
-  maxWorkers: 4,
-  // Only detects hanging tests, and is generous enough for a busy machine. No test uses it to check timing.
-  testTimeout: 30_000,
-  // Workers retain the modules of every spec, so their garbage collection pauses grow until they are restarted.
-  workerIdleMemoryLimit: '512MB',
-  // Disconnecting a socket that is already closed leaves a two-second timer in ioredis. Longer-lived handles are still
-  // reported.
-  workerGracefulExitTimeout: 5_000,
-  testSequencer: './test/support/jest/sequencer.mjs',
+import { getSpecPatterns, PROJECT_NAMES } from './scripts/support/projects.mjs';
+
+/** The options that all projects have in common. test/projects.mjs declares the projects. */
+export const PROJECT_OPTIONS = {
+  testEnvironment: '<rootDir>/test/support/jest/environment.mjs',
   roots: ['<rootDir>/test', '<rootDir>/sample-app'],
-  testMatch: ['**/*.spec.ts', '**/sample-app/test/*.e2e-spec.ts'],
   extensionsToTreatAsEsm: ['.ts'],
   transform: {
     '^.+\\.ts$': [
@@ -42,4 +32,20 @@ export default {
     '^nestjs-locked/(postgres|mysql|sqlite)$': '<rootDir>/lib/backends/sql/$1/index.ts',
     '^(\\.{1,2}/.*)\\.js$': '$1',
   },
+};
+
+/** @type {import('jest').Config} */
+export default {
+  globalSetup: './test/support/jest/global-setup.mjs',
+  // Independent of the number of cores: specs start their own servers and processes, and mostly wait.
+  maxWorkers: 4,
+  // Only detects hanging tests, and is generous enough for a busy machine. No test uses it to check timing.
+  testTimeout: 30_000,
+  // Workers retain the modules of every spec, so their garbage collection pauses grow until they are restarted.
+  workerIdleMemoryLimit: '512MB',
+  // Disconnecting a socket that is already closed leaves a two-second timer in ioredis. Longer-lived handles are still
+  // reported.
+  workerGracefulExitTimeout: 5_000,
+  testSequencer: './test/support/jest/sequencer.mjs',
+  projects: PROJECT_NAMES.map((name) => ({ ...PROJECT_OPTIONS, ...getSpecPatterns(name), displayName: name })),
 };

@@ -3,12 +3,12 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { listUpgrades, UPGRADED_FOLDERS } from './support/newest-packages.mjs';
+import { DEPENDENT_SPECS, listUpgrades, UPGRADED_FOLDERS } from './support/newest-packages.mjs';
 import { runOnNode } from './support/other-node.mjs';
 import { npm, run } from './support/run.mjs';
 import { main } from './support/script.mjs';
 import { stage } from './support/stage.mjs';
-import { readTestOptions, selectStages } from './support/test-options.mjs';
+import { readTestOptions } from './support/test-options.mjs';
 import { copyWorkingTree } from './support/working-tree.mjs';
 
 /** Upgrades the packages of one folder in the copy, and prints their versions. */
@@ -32,9 +32,7 @@ async function upgrade(copy, folder) {
 }
 
 await main(async () => {
-  const { node, rest, ...options } = readTestOptions(process.argv.slice(2));
-  // Rejects an unknown stage before the installation.
-  selectStages({ ...options, suite: 'newest' });
+  const { node, rest, selectsSpecs } = readTestOptions(['--all', ...process.argv.slice(2)]);
   if (node !== undefined) return await runOnNode(node, ['scripts/newest.mjs', ...rest]);
 
   const copy = mkdtempSync(join(tmpdir(), 'nestjs-locked-newest-'));
@@ -43,8 +41,10 @@ await main(async () => {
   for (const folder of UPGRADED_FOLDERS) {
     await stage(`upgrade ${join(folder, 'package.json')}`, () => upgrade(copy, folder));
   }
-  const code = await run(process.execPath, ['scripts/test.mjs', '--newest', ...rest], { cwd: copy, localDir: copy });
+  const args = ['scripts/test.mjs', ...(selectsSpecs ? [] : DEPENDENT_SPECS), ...rest];
+  const env = { ACCOUNTING_SEEDS: '1', DIFFERENTIAL_SEEDS: '2' };
+  const code = await run(process.execPath, args, { cwd: copy, localDir: copy, env });
   if (code === 0) rmSync(copy, { recursive: true });
-  else console.log(`To repeat a spec, run "npm test -- --newest <spec>" in ${copy}. Delete that folder afterwards.`);
+  else console.log(`To repeat a spec, run "npm run test:all -- <spec>" in ${copy}. Delete that folder afterwards.`);
   return code;
 });

@@ -1,122 +1,69 @@
 // `npm test`, `test:slow` (--slow), `test:faults` (--faults), `test:extras` (--extras) and `test:all` (--all).
-// CONTRIBUTING.md describes each one. newest.mjs runs this script with --newest in its copy.
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join, relative } from 'node:path';
-import pMap from 'p-map';
-import { provide } from './requirements/provide.mjs';
-import { findRequirements } from './requirements/rules.mjs';
+// test/projects.mjs says which specs each one runs.
+import { prepareProjects } from './requirements/prepare-projects.mjs';
 import { buildForTests } from './support/build.mjs';
 import { installBetterSqlite3 } from './support/install.mjs';
 import { withInstallLock } from './support/install-lock.mjs';
+import { runJest } from './support/jest-run.mjs';
 import { runOnNode } from './support/other-node.mjs';
-import { capture, run } from './support/run.mjs';
-import { main, ROOT, ScriptError } from './support/script.mjs';
-import { seconds, stage, stageDurations } from './support/stage.mjs';
-import { ENVIRONMENTS, ONLY_PRISMA } from './support/suites.mjs';
-import { readTestOptions, selectStages } from './support/test-options.mjs';
-import { failure, evaluateRun, verdict } from './support/verdict.mjs';
+import { Report } from './support/report.mjs';
+import { run } from './support/run.mjs';
+import { main, ScriptError } from './support/script.mjs';
+import { stage } from './support/stage.mjs';
+import { planJestRuns, readTestOptions, selectProjects } from './support/test-options.mjs';
+import { evaluateRun } from './support/verdict.mjs';
 
-const CHECKS = {
-  'lint and types': ['oxlint'],
-  format: ['oxfmt', '--check', '.'],
-  imports: ['depcruise', 'lib', 'sample-app'],
-  'unused code': ['knip', '--no-progress'],
-  'public API': ['node', 'scripts/api.mjs'],
-};
-
-async function runJest(args, env) {
-  const folder = mkdtempSync(join(tmpdir(), 'nestjs-locked-jest-'));
-  const [resultFile, retryLog] = [join(folder, 'results.json'), join(folder, 'retries.log')];
-  try {
-    const options = { env: { ...env, LOCKED_RETRY_LOG: retryLog }, stdio: ['ignore', 'inherit', 1] };
-    const code = await run('jest', [...args, '--json', `--outputFile=${resultFile}`], options);
-    const retries = existsSync(retryLog) ? readFileSync(retryLog, 'utf8').trimEnd().split('\n') : [];
-    const results = existsSync(resultFile) ? JSON.parse(readFileSync(resultFile, 'utf8')) : undefined;
-    return { code, retries, results };
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+/** Returns the projects that can run here, and notes on the others. Only a plain `npm test` may leave any out. */
+async function prepare(options, env) {
+  const projects = selectProjects(options);
+  // Jest's global setup knows which of the projects the user's selection leaves.
+  if (options.selectsSpecs) return { runnable: projects, notes: [] };
+  const mayOmit = options.command === 'test' && options.project === undefined && !process.env.LOCKED_REQUIRE_SERVERS;
+  let prepared;
+  await stage('requirements', async () => {
+    prepared = await prepareProjects(projects, { ...process.env, ...env }, { mayOmit });
+  });
+  await stage('build', async () => ((await buildForTests()) ? '' : '(up to date)'));
+  return prepared;
 }
 
-/** Installs what the specs of all stages need, so that a missing program stops the command before its first stage. */
-async function installRequirements(jestRuns, env) {
-  const list = async ({ args }) => JSON.parse(await capture('jest', [...args, '--listTests', '--json']));
-  const specs = await pMap(jestRuns, list, { concurrency: 2 });
-  const requirements = findRequirements(specs.flat(), { ...process.env, ...env });
-  await provide(requirements);
-  return `(${requirements.map(({ name }) => name).join(', ') || 'none'})`;
+async function runScript(script) {
+  if ((await run(process.execPath, [script])) !== 0) throw new ScriptError(`${script} failed, see above.`);
 }
 
-async function runMutants() {
-  if ((await run(process.execPath, ['scripts/mutants.mjs'])) !== 0) throw new ScriptError('The mutants failed.');
-}
-
-function printSlowest({ testResults }) {
-  const files = testResults.map(({ name, startTime, endTime }) => ({ name, ms: endTime - startTime }));
-  console.log('Slowest spec files:');
-  for (const { name, ms } of files.sort((a, b) => b.ms - a.ms).slice(0, 10)) {
-    console.log(`${seconds(ms).padStart(10)}  ${relative(ROOT, name)}`);
-  }
-}
-
-/** Runs the stages. A failed stage does not stop the later ones, unless they depend on it or Jest was interrupted. */
-async function runStages(stages, { suite, jestArgs, filtersByName }) {
-  const outcomes = [];
-  const attempt = async (name, body) => {
-    try {
-      await stage(name, body);
-      return true;
-    } catch (error) {
-      console.log(error instanceof ScriptError ? error.message : error);
-      outcomes.push(failure(`✗ ${name}`));
-      return false;
-    }
-  };
-  const env = { LOCKED_ALL_ROUNDS: '', ...ENVIRONMENTS[suite] };
-  const has = (wanted) => stages.some(({ name }) => name === wanted);
-  const jestRuns = stages.filter(({ args }) => args);
-
-  if (jestRuns.length > 0) await stage('requirements', () => installRequirements(jestRuns, env));
-  // For specs that the user selects, Jest's global setup decides whether to build.
-  if (has('checks') || (jestRuns.length > 0 && jestArgs.length === 0)) {
-    if (!(await attempt('build', async () => ((await buildForTests()) ? '' : '(up to date)')))) return outcomes;
-  }
-  if (has('checks')) {
-    const check = ([name, [command, ...args]]) => attempt(name, async () => void (await capture(command, args)));
-    await pMap(Object.entries(CHECKS), check, { concurrency: 2 });
-  }
-  if (has('mutants')) await attempt('mutants', runMutants);
-  if (suite === 'all' && jestRuns.length > 0) {
-    const install = async () => void Object.assign(env, await withInstallLock('better-sqlite3', installBetterSqlite3));
-    if (!(await attempt('better-sqlite3', install))) return outcomes;
-  }
-  for (const { name, args } of jestRuns) {
+/** A failed run does not stop the next one, unless Jest was interrupted. */
+async function runSpecs(projects, options, env, report) {
+  for (const { name, args } of planJestRuns(projects, options)) {
     let jest;
     await stage(name, async () => {
       jest = await runJest(args, env);
-      if (jest.results) printSlowest(jest.results);
-      outcomes.push(evaluateRun(jest, { filtersByName: filtersByName || args.includes(ONLY_PRISMA) }));
-      if (outcomes.at(-1).problems.length > 0) throw new ScriptError('Specs failed.');
+      const outcome = evaluateRun(jest, options);
+      report.add(outcome);
+      if (outcome.problems.length > 0) throw new ScriptError('Specs failed.');
     }).catch((error) => {
       if (!jest) throw error;
     });
-    if (!jest.results) break;
+    if (!jest.results) return;
   }
-  return outcomes;
 }
 
 await main(async () => {
   const { node, rest, ...options } = readTestOptions(process.argv.slice(2));
-  const stages = selectStages(options);
   if (node !== undefined) return await runOnNode(node, ['scripts/test.mjs', ...rest]);
 
-  // Read by .ci/run, and hidden from the processes that this script starts.
-  const { LOCKED_OUTCOME_FILE: outcomeFile } = process.env;
-  delete process.env.LOCKED_OUTCOME_FILE;
-  const outcomes = await runStages(stages, options);
-  if (outcomeFile) writeFileSync(outcomeFile, JSON.stringify(outcomes));
-  const { lines, exitCode } = verdict(outcomes);
-  console.log([`Node ${process.version}: ${stageDurations()}`, ...lines].join('\n'));
-  return exitCode;
+  const report = new Report();
+  const isFullRun = options.command === 'test:all';
+  const env = { LOCKED_ALL_ROUNDS: isFullRun ? '1' : '' };
+  if (options.command === 'test:extras') env.LOCKED_WITH_PRISMA = '1';
+  const { runnable, notes } = await prepare(options, env);
+  if (isFullRun) {
+    const install = async () => void Object.assign(env, await withInstallLock('better-sqlite3', installBetterSqlite3));
+    await stage('better-sqlite3', install);
+  }
+  if (isFullRun && options.project === undefined && !options.selectsSpecs) {
+    await report.attempt('check', () => runScript('scripts/check.mjs'));
+    await report.attempt('mutants', () => runScript('scripts/mutants.mjs'));
+  }
+  await runSpecs(runnable, options, env, report);
+  return report.finish(notes);
 });

@@ -14,6 +14,18 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
+  check:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - run: npm run check
+
   test:
     name: ${{ matrix.script }}, Node ${{ matrix.node }}
     runs-on: ubuntu-24.04
@@ -34,15 +46,18 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/test-container
       - run: npm run ${{ matrix.script }}
+        env:
+          # Adds Prisma to the clients of the random transaction tests.
+          LOCKED_WITH_PRISMA: ${{ matrix.script == 'test:faults' && matrix.node == 24 && '1' || '' }}
 
   extras:
-    name: ${{ matrix.stage }}
+    name: ${{ matrix.project }}
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     strategy:
       fail-fast: false
       matrix:
-        stage: [prisma, prisma-rounds, clients, mongodb, mysql, cassandra, kafka, others]
+        project: [prisma, tools, mysql, kafka, mongodb, cassandra, extras]
     container:
       image: node:24-bookworm
       options: --init --shm-size=6g
@@ -51,4 +66,4 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/test-container
-      - run: npm run test:extras -- --stage ${{ matrix.stage }}
+      - run: npm run test:extras -- --project ${{ matrix.project }}

@@ -10,19 +10,55 @@ permissions:
   contents: read
 
 jobs:
-  stage:
-    name: ${{ matrix.stage }}, Node ${{ matrix.node }}
+  # The results of these do not depend on the version of Node.
+  script:
+    name: ${{ matrix.script }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        script: [check, mutants]
+    container:
+      image: node:24-bookworm
+      options: --init --shm-size=6g
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/test-container
+      - run: npm run ${{ matrix.script }}
+
+  project:
+    name: ${{ matrix.project }}, Node ${{ matrix.node }}
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     strategy:
       fail-fast: false
       matrix:
         node: [20, 22, 24, 26]
-        stage: [fault-matrix, harness, samples, transactions, compatibility, faults, specs, timing]
-        # The results of these do not depend on the version of Node.
-        include:
-          - { node: 24, stage: checks }
-          - { node: 24, stage: mutants }
+        project:
+          - unit
+          - integration
+          - redis
+          - postgres
+          - sql
+          - slow
+          - package
+          - e2e
+          - faults
+          - transactions
+          - messages
+          - samples
+          - harness
+          - timing
+          - prisma
+          - tools
+          - mysql
+          - kafka
+          - mongodb
+          - cassandra
+          - extras
     container:
       image: node:${{ matrix.node }}-bookworm
       options: --init --shm-size=6g
@@ -31,4 +67,4 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/test-container
-      - run: npm run test:all -- --stage ${{ matrix.stage }}
+      - run: npm run test:all -- --project ${{ matrix.project }}

@@ -9,14 +9,19 @@ permissions:
   contents: read
 
 jobs:
-  stage:
-    name: ${{ matrix.stage }}
+  newest:
+    name: ${{ matrix.specs }}
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     strategy:
       fail-fast: false
       matrix:
-        stage: [nest, clients, drivers, transactions, messages]
+        specs:
+          - test/(unit|integration)/nest/
+          - test/integration/fencing/
+          - test/integration/backends/
+          - test/faults/fencing/
+          - test/faults/messages/
     container:
       image: node:26-bookworm
       options: --init --shm-size=6g
@@ -25,4 +30,4 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/test-container
-      - run: npm run test:newest -- --stage ${{ matrix.stage }}
+      - run: npm run test:newest -- '${{ matrix.specs }}'

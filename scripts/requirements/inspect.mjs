@@ -7,7 +7,6 @@ import { installNode, isNodeInstalled } from '../support/other-node.mjs';
 
 /**
  * @typedef {object} Inspection What this machine lacks of one requirement.
- * @property {string[]} [packages] all of its Debian packages
  * @property {string[]} [missingPackages]
  * @property {() => Promise<unknown>} [install] installs what is missing besides those packages
  * @property {boolean} [needsMicromamba] whether `install` runs micromamba
@@ -23,17 +22,15 @@ const PATH_VARIABLES = { chromium: 'LOCKED_CHROMIUM', mysql: 'LOCKED_MYSQLD', mo
 export const succeeds = (program, args, env) => spawnSync(program, args, { env, stdio: 'ignore' }).status === 0;
 
 function inspectPrograms(programs, env) {
-  return {
-    packages: programs.flatMap(({ packages }) => packages),
-    missingPackages: programs.filter((program) => !findProgram(program, env)).flatMap(({ packages }) => packages),
-  };
+  const missing = programs.filter((program) => !findProgram(program, env));
+  return { missingPackages: missing.flatMap(({ packages }) => packages) };
 }
 
 function inspectPythonModule({ module, packages }, env) {
   const isInstalled = ['/usr/bin/python3', 'python3'].some((python) =>
     succeeds(python, ['-c', `import ${module}`], env),
   );
-  return { packages, missingPackages: isInstalled ? [] : packages };
+  return { missingPackages: isInstalled ? [] : packages };
 }
 
 function inspectDownload(name, env) {
@@ -46,6 +43,12 @@ function inspectDownload(name, env) {
 function inspectNode(major) {
   if (Number.parseInt(process.versions.node) >= major || isNodeInstalled(major)) return {};
   return { install: () => installNode(major), needsMicromamba: true };
+}
+
+/** Returns the Debian packages that a requirement consists of, or that its download needs. */
+export function listPackages(name) {
+  if (DOWNLOADS[name]?.installer === 'mvn') return [...PROGRAMS.java.packages, ...PROGRAMS.maven.packages];
+  return (PROGRAMS[name] ?? PYTHON_MODULES[name])?.packages ?? [];
 }
 
 /** @returns {Inspection} */

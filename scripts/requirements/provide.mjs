@@ -2,37 +2,13 @@
 import { locate } from '../../test/support/servers/locate.mjs';
 import { run } from '../support/run.mjs';
 import { ROOT, ScriptError } from '../support/script.mjs';
+import { getUrlVariable, assertReachable } from './configured-servers.mjs';
 import { inspect, succeeds } from './inspect.mjs';
 
 const APT_INSTALL = `${ROOT}scripts/apt-install.sh`;
 const PROGRESS_INTERVAL_MS = 15_000;
 
-const listNames = (requirements) => requirements.map(({ name }) => name).join(', ');
-const listMissingPackages = (requirements) => [...new Set(requirements.flatMap((each) => each.missingPackages))];
-const getUrlVariable = ({ name }) => `LOCKED_${name.toUpperCase()}_URL`;
 const hasDocker = (env) => succeeds('docker', ['info'], env) && succeeds('docker', ['compose', 'version'], env);
-
-function describeMissing(requirements) {
-  const packages = listMissingPackages(requirements);
-  const fromCondaForge = requirements.filter(({ needsMicromamba }) => needsMicromamba);
-  const replaceable = requirements.filter(({ isReplaceable }) => isReplaceable);
-  const lines = [`The selected specs need programs that are missing: ${listNames(requirements)}.`];
-  if (packages.length > 0) {
-    lines.push(
-      'The tests install them only as root on Debian or Ubuntu, and not with LOCKED_NO_APT=1. To install them yourself:',
-      `  sudo apt-get install ${packages.join(' ')}`,
-      'On another system, use its package manager, and add the programs to the PATH.',
-    );
-  }
-  if (fromCondaForge.length > 0) {
-    lines.push(`Add micromamba to the PATH, and the tests will install ${listNames(fromCondaForge)}.`);
-  }
-  if (replaceable.length > 0) {
-    const variables = replaceable.map(getUrlVariable).join(', ');
-    lines.push(`For ${listNames(replaceable)}, you can instead start Docker, or set ${variables}.`);
-  }
-  return [...lines, 'To run the tests that need no servers:', '  npm run test:unit'].join('\n');
-}
 
 async function withProgress(subject, install) {
   const start = performance.now();
@@ -54,29 +30,37 @@ async function runInstaller(command, args, env) {
   );
 }
 
-/**
- * Installs the results of `findRequirements()` that are missing. Returns the names that `assertPlanned()` must accept.
- *
- * @throws ScriptError before installing anything, with everything that cannot be installed here
- */
-export async function provide(requirements, env = process.env) {
-  const all = requirements.map((each) => ({ packages: [], missingPackages: [], ...each, ...inspect(each.name, env) }));
-  const needed = all.filter((each) => !(each.isReplaceable && env[getUrlVariable(each)]));
+/** Decides where each result of `listRequirements()` comes from. Those in `unavailable` cannot be had on this machine. */
+export function planRequirements(requirements, env = process.env) {
+  const configured = requirements.filter((each) => each.isReplaceable && env[getUrlVariable(each.name)]);
+  const others = requirements
+    .filter((each) => !configured.includes(each))
+    .map((each) => ({ missingPackages: [], ...each, ...inspect(each.name, env) }));
   const canUseApt = succeeds('/bin/sh', [APT_INSTALL], env);
   const isBlocked = ({ missingPackages, needsMicromamba }) =>
     (missingPackages.length > 0 && !canUseApt) || (needsMicromamba && !locate('micromamba', env));
 
-  const blocked = needed.filter(isBlocked);
+  const blocked = others.filter(isBlocked);
   const inDocker = blocked.filter(({ isReplaceable }) => isReplaceable && hasDocker(env));
-  const unavailable = blocked.filter((each) => !inDocker.includes(each));
-  if (unavailable.length > 0) throw new ScriptError(describeMissing(unavailable));
+  return {
+    configured,
+    local: others.filter((each) => !blocked.includes(each)),
+    inDocker,
+    unavailable: blocked.filter((each) => !inDocker.includes(each)),
+  };
+}
 
-  const local = needed.filter((each) => !blocked.includes(each));
-  const packages = listMissingPackages(local);
+/**
+ * Installs what the plan can provide.
+ *
+ * @throws ScriptError if a configured server is unreachable, or an installation fails
+ */
+export async function provide({ configured, local, inDocker }, env = process.env) {
+  for (const { name } of configured) await assertReachable(name, env);
+  const packages = [...new Set(local.flatMap(({ missingPackages }) => missingPackages))];
   if (packages.length > 0) {
     await withProgress('Debian packages', () => runInstaller('/bin/sh', [APT_INSTALL, ...packages], env));
   }
   for (const { name, install } of local) if (install) await withProgress(name, install);
   for (const { name } of inDocker) await runInstaller('docker', ['compose', 'pull', '--policy=missing', name], env);
-  return all.flatMap((each) => [each.name, ...each.packages]);
 }

@@ -16,6 +16,15 @@ const FOLLOWS = { prisma: '@prisma/client', '@mikro-orm/core': '@mikro-orm/postg
 
 export const UPGRADED_FOLDERS = ['.', 'tools/clients', 'tools/prisma'];
 
+/** The specs that depend on the internals of these packages. */
+export const DEPENDENT_SPECS = [
+  'test/(unit|integration)/nest/',
+  'test/integration/fencing/',
+  'test/integration/backends/',
+  'test/faults/fencing/',
+  'test/faults/messages/',
+];
+
 /** Returns the packages to upgrade in a folder, each with its argument for `npm install` and any package it follows. */
 export function listUpgrades(folder, manifest) {
   return Object.entries({ ...manifest.dependencies, ...manifest.devDependencies })

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, realpathSync, renameSync, symlinkSync, writeSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
-import { assertPlanned } from '../../test/support/servers/assert-planned.mjs';
+import { assertDeclared } from '../../test/support/servers/assert-declared.mjs';
 import { capture, run } from './run.mjs';
 import { ROOT, ScriptError } from './script.mjs';
 
@@ -10,7 +10,7 @@ export const isNodeInstalled = (major) => existsSync(getLink(major));
 
 /** Installs a major version of Node from conda-forge, once, and returns the path of its executable. */
 export async function installNode(major) {
-  assertPlanned([`node-${major}`]);
+  assertDeclared([`node-${major}`]);
   const link = getLink(major);
   if (!existsSync(link)) {
     await capture('micromamba', ['--version']).catch(() => {

@@ -1,29 +1,18 @@
+import { isSerial, listProjects, PROJECT_NAMES } from './projects.mjs';
 import { ScriptError } from './script.mjs';
-import { listStages, SCOPES, SUITES } from './suites.mjs';
 
-const USAGE = 'npm test [-- [--node <major version>] [--stage <name>] [<spec file or folder> …] [<Jest option> …]]';
-const SUITE_FLAGS = ['--slow', '--faults', '--extras', '--all', '--newest'];
+const USAGE = 'npm test [-- [--node <major version>] [--project <name>] [<spec file or folder> …] [<Jest option> …]]';
+const COMMANDS = { '--slow': 'test:slow', '--faults': 'test:faults', '--extras': 'test:extras', '--all': 'test:all' };
 
 const setsWorkers = (arg) => /^(-w|-i|--maxWorkers|--runInBand)\b/.test(arg);
 const usageError = (message) => new ScriptError(`${message}\n${USAGE}`, 2);
 
 /** Returns the value of an option, and the other arguments. */
-function takeOption(args, name) {
+export function takeOption(args, name) {
   const split = args.flatMap((arg) => (arg.startsWith(`${name}=`) ? [name, arg.slice(name.length + 1)] : arg));
   const at = split.indexOf(name);
   if (at !== split.lastIndexOf(name)) throw usageError(`${name} may be given only once.`);
   return at < 0 ? [undefined, args] : [split[at + 1] ?? '', split.toSpliced(at, 2)];
-}
-
-/** Separates the arguments of the test script from those for Jest. `rest` is everything except `--node`. */
-export function readTestOptions(args) {
-  const [node, rest] = takeOption(args, '--node');
-  if (node !== undefined && !/^\d+$/.test(node)) throw usageError('--node needs a version, such as 24.');
-  const [stage, others] = takeOption(rest, '--stage');
-  const suite = others.find((arg) => SUITE_FLAGS.includes(arg))?.slice(2) ?? 'default';
-  const jestArgs = others.filter((arg) => !SUITE_FLAGS.includes(arg));
-  const filtersByName = jestArgs.some((arg) => /^(-t|--testNamePattern)\b/.test(arg));
-  return { node, rest, suite, stage, filtersByName, jestArgs };
 }
 
 /** Removes the options that set the number of workers, and their values. */
@@ -32,23 +21,40 @@ function withoutWorkers(args) {
   return args.filter((arg, index) => !setsWorkers(arg) && !isValue(index));
 }
 
-/** Jest does not accept two numbers of workers, so the user's replaces that of the stage. */
-function addArguments(own, added) {
-  return [...added, ...(added.some(setsWorkers) ? withoutWorkers(own) : own)];
+/**
+ * Separates the arguments of the test script from those for Jest. `rest` is everything except `--node`. `selectsSpecs`
+ * is set if the user passes Jest anything but the number of workers.
+ */
+export function readTestOptions(args) {
+  const [node, rest] = takeOption(args, '--node');
+  if (node !== undefined && !/^\d+$/.test(node)) throw usageError('--node needs a version, such as 24.');
+  const [project, others] = takeOption(rest, '--project');
+  const command = COMMANDS[others.find((arg) => Object.hasOwn(COMMANDS, arg))] ?? 'test';
+  if (project !== undefined && !listProjects(command).includes(project))
+    throw usageError(`--project needs one of these names: ${listProjects(command).join(', ')}.`);
+  const jestArgs = others.filter((arg) => !Object.hasOwn(COMMANDS, arg));
+  const selectsSpecs = withoutWorkers(jestArgs).length > 0;
+  const filtersByName = jestArgs.some((arg) => /^(-t|--testNamePattern)\b/.test(arg));
+  return { node, rest, command, project, selectsSpecs, filtersByName, jestArgs };
 }
 
-/** Returns the stages that the options select. A stage that runs specs has `args` for Jest. */
-export function selectStages({ suite, stage, jestArgs }) {
-  const isFiltered = jestArgs.some((arg) => !arg.startsWith('--maxWorkers='));
-  if (stage === undefined && isFiltered) return [{ name: 'specs', args: [...jestArgs, ...(SCOPES[suite] ?? [])] }];
+/** Returns the projects to run. `npm test -- <spec>` finds a spec in any project. */
+export function selectProjects({ command, project, selectsSpecs }) {
+  if (project !== undefined) return [project];
+  return command === 'test' && selectsSpecs ? PROJECT_NAMES : listProjects(command);
+}
 
-  const names = listStages(suite).filter((name) => stage === undefined || name === stage);
-  if (names.length === 0) throw usageError(`--stage needs one of these names: ${listStages(suite).join(', ')}.`);
-  return names.map((name) => {
-    const own = SUITES[suite][name];
-    if (!own && isFiltered) throw usageError(`The stage ${name} takes no arguments for Jest.`);
-    // Other specs would delay the timed ones, so their stage is always serial.
-    const added = name === 'timing' ? withoutWorkers(jestArgs) : jestArgs;
-    return { name, args: own && addArguments(own, added) };
-  });
+/** Returns the name and the arguments of each Jest run: one for the parallel projects, and one for the serial ones. */
+export function planJestRuns(projects, { command, project, selectsSpecs, jestArgs }) {
+  const select = (names) => ['--selectProjects', ...names];
+  // Either run could be empty, because it is Jest that selects the specs.
+  if (selectsSpecs && project === undefined) return [{ name: 'specs', args: [...jestArgs, ...select(projects)] }];
+
+  const serial = projects.filter((name) => isSerial(name, command === 'test:all'));
+  const parallel = projects.filter((name) => !serial.includes(name));
+  const runs = [];
+  if (parallel.length > 0) runs.push({ name: 'specs', args: [...jestArgs, ...select(parallel)] });
+  if (serial.length > 0)
+    runs.push({ name: 'serial specs', args: [...withoutWorkers(jestArgs), '--maxWorkers=1', ...select(serial)] });
+  return runs;
 }

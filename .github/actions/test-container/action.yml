@@ -14,3 +14,7 @@ runs:
       with:
         micromamba-binary-path: /usr/local/bin/micromamba
         init-shell: none
+
+    - name: Fail instead of leaving out the specs of a missing server
+      shell: bash
+      run: echo LOCKED_REQUIRE_SERVERS=1 >> "$GITHUB_ENV"

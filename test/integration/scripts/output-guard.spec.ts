@@ -1,8 +1,10 @@
+import config, { PROJECT_OPTIONS } from '../../../jest.config.js';
 import { runNode } from '../../support/processes/run-node.js';
 
 /** Runs one of the files in `output-guard/` as a spec, with the project's Jest configuration. */
 function runFixture(name: string) {
-  const args = ['node_modules/jest/bin/jest.js', `--testMatch=**/output-guard/${name}.fixture.ts`];
+  const project = { ...PROJECT_OPTIONS, displayName: 'unit', testMatch: [`**/output-guard/${name}.fixture.ts`] };
+  const args = ['node_modules/jest/bin/jest.js', `--config=${JSON.stringify({ ...config, projects: [project] })}`];
   return runNode(args, { env: { ...process.env, LOCKED_SKIP_BUILD: '1' } });
 }
 

@@ -1,5 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { TestEnvironment } from 'jest-environment-node';
+import { listDeclaredNames } from '../../../scripts/requirements/declared.mjs';
+import { listRequirements } from '../../../scripts/support/projects.mjs';
 import { OutputGuard } from './output-guard.mjs';
 
 /**
@@ -16,6 +18,11 @@ for (const name of ['run', 'enterWith']) {
   };
 }
 
+/** Tells `assertDeclared()` what the next spec and its child processes may start. */
+function declareRequirements(project) {
+  process.env.LOCKED_DECLARED = listDeclaredNames(listRequirements([project], process.env)).join(',');
+}
+
 /**
  * Jest's Node environment, which also fails a spec that prints unexpected output, and disables a spec's AsyncLocalStorage
  * instances when the spec ends.
@@ -24,6 +31,8 @@ export default class Environment extends TestEnvironment {
   #guard;
 
   constructor(config, context) {
+    // Before the spec gets its copy of the variables.
+    declareRequirements(config.projectConfig.displayName.name);
     super(config, context);
     this.#guard = new OutputGuard(this.global, context.console);
   }

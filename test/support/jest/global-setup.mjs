@@ -2,12 +2,12 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { provide } from '../../../scripts/requirements/provide.mjs';
-import { findRequirements } from '../../../scripts/requirements/rules.mjs';
+import { adviseOn, listNames } from '../../../scripts/requirements/advice.mjs';
+import { planRequirements, provide } from '../../../scripts/requirements/provide.mjs';
 import { buildForTests } from '../../../scripts/support/build.mjs';
+import { listRequirements, PROJECTS } from '../../../scripts/support/projects.mjs';
 import { ScriptError } from '../../../scripts/support/script.mjs';
-import { needsBuild } from './needs-build.mjs';
-import { selectedSpecs } from './sequencer.mjs';
+import { selectedProjects } from './sequencer.mjs';
 
 /**
  * Jest needs the first flag to load ES modules. The last one makes garbage collection less frequent. They are not in NODE_OPTIONS,
@@ -16,23 +16,26 @@ import { selectedSpecs } from './sequencer.mjs';
 const NODE_FLAGS = ['--experimental-vm-modules', '--disable-warning=ExperimentalWarning', '--max-semi-space-size=64'];
 
 /** A Jest run that a test starts must not install anything, because the clock of that test is running. */
-const IS_NESTED = process.env.LOCKED_PLANNED !== undefined;
+const IS_NESTED = process.env.LOCKED_DECLARED !== undefined;
 
 export default async function globalSetup(config) {
   enableEsModules(config);
   sharePreparedData();
   // With another sequencer, the selection is unknown.
-  if (selectedSpecs && !IS_NESTED) await installRequirements();
-  if (process.env.LOCKED_SKIP_BUILD) return;
-  if (!selectedSpecs || needsBuild(selectedSpecs)) await buildForTests();
+  if (selectedProjects && !IS_NESTED) await installRequirements();
+  const needsBuild = selectedProjects?.some((name) => !PROJECTS[name].skipsBuild) ?? true;
+  if (needsBuild && !process.env.LOCKED_SKIP_BUILD) await buildForTests();
 }
 
+/** A selected spec may need only a part of what its project declares, so it is the spec that fails without that part. */
 async function installRequirements() {
-  // In watch mode, this is the plan of the previous run.
-  delete process.env.LOCKED_PLANNED;
+  const plan = planRequirements(listRequirements(selectedProjects, process.env));
+  if (plan.unavailable.length > 0) {
+    const problem = `This machine lacks ${listNames(plan.unavailable)}. A spec that needs one of them will fail. To get them:`;
+    console.error(['', problem, ...adviseOn(plan.unavailable)].join('\n'));
+  }
   try {
-    const planned = await provide(findRequirements(selectedSpecs, process.env));
-    process.env.LOCKED_PLANNED = planned.join(',');
+    await provide(plan);
   } catch (error) {
     if (!(error instanceof ScriptError)) throw error;
     // Jest would add a stack trace to the message.

@@ -11,8 +11,8 @@ const SLOW_FOLDERS = [
   'integration',
 ];
 
-/** The spec files of the current run. Jest passes them to the sequencer, but not to the global setup that follows. */
-export let selectedSpecs;
+/** The projects of the specs in the current run. Jest passes the specs to the sequencer, but not to the global setup that follows. */
+export let selectedProjects;
 
 /**
  * Runs the slowest specs first, so that no worker is still busy long after the others have finished. Jest sorts by the
@@ -20,7 +20,7 @@ export let selectedSpecs;
  */
 export default class LongSpecsFirst extends Sequencer {
   sort(tests) {
-    selectedSpecs = tests.map(({ path }) => path);
+    selectedProjects = [...new Set(tests.map(({ context }) => context.config.displayName.name))];
     return super.sort(tests).toSorted((a, b) => getRank(a) - getRank(b));
   }
 }

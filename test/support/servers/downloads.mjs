@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, rmSync, writeFileSync, writeSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { assertPlanned } from './assert-planned.mjs';
+import { assertDeclared } from './assert-declared.mjs';
 import { locate } from './locate.mjs';
 
 const fromCondaForge = (specification) => ({
@@ -33,7 +33,7 @@ export const isDownloaded = (name) => existsSync(getStamp(name));
  * @param {keyof typeof DOWNLOADS} name
  */
 export async function download(name) {
-  assertPlanned([name]);
+  assertDeclared([name]);
   const folder = getDownloadFolder(name);
   if (isDownloaded(name)) return folder;
   const { installer, args } = DOWNLOADS[name];

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { resolve } from 'node:path';
-import { assertPlanned } from './assert-planned.mjs';
+import { assertDeclared } from './assert-declared.mjs';
 import { findProgram } from './locate.mjs';
 import type { ProgramDefinition } from './server-definition.js';
 
@@ -15,14 +15,14 @@ export type ProgramLookup = Pick<ProgramDefinition, 'program' | 'packages' | 'fi
  * harness, this installs it if that is necessary, possible and allowed.
  */
 export async function findOrInstall(definition: ProgramLookup, env: NodeJS.ProcessEnv): Promise<string | undefined> {
-  assertPlanned(definition.packages, env);
+  assertDeclared(definition.packages, env);
   if (!findProgram(definition, env)) await installPackages(definition.packages, env);
   return findProgram(definition, env);
 }
 
 /** Installs Debian packages if that is possible and allowed. Returns whether they are now installed. */
 export async function installPackages(packages: readonly string[], env: NodeJS.ProcessEnv): Promise<boolean> {
-  assertPlanned(packages, env);
+  assertDeclared(packages, env);
   if (process.platform !== 'linux') return false;
   const child = spawn('/bin/sh', [resolve('scripts/apt-install.sh'), ...packages], { env, stdio: ['ignore', 2, 2] });
   const [code] = (await once(child, 'close')) as [number | null];

@@ -1,3 +1,4 @@
+import { assertDeclared, toServerName } from './assert-declared.mjs';
 import type { ServerDefinition } from './server-definition.js';
 import { SERVER_DEFINITIONS, type ServerName } from './server-definitions.js';
 import { ServerProgram } from './server-program.js';
@@ -17,11 +18,13 @@ export interface Server {
  * @throws Error that names what to install if none of these works, because a test must fail rather than be skipped
  */
 export async function startServer(name: ServerName, env: NodeJS.ProcessEnv = process.env): Promise<Server> {
+  assertDeclared([toServerName(name)], env);
   const definition: ServerDefinition = SERVER_DEFINITIONS[name];
   const externalUrl = env[definition.variable];
   if (externalUrl) return { url: externalUrl, stop: () => Promise.resolve() };
 
-  const program = await findOrInstall(definition, env);
+  // The caller gets no control over the program, so its project need not declare that.
+  const program = await findOrInstall(definition, { ...env, LOCKED_DECLARED: undefined });
   if (program) {
     const server = await ServerProgram.start(program, definition);
     return { url: definition.url(server.port), stop: () => server.stop() };

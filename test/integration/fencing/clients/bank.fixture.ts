@@ -10,7 +10,7 @@ import { CLIENT_NAMES } from './open-client.mjs';
 
 type Engine = 'postgres' | 'mariadb' | 'mysql';
 
-/** Prisma is a large download, so only the full run and `test:extras` have it. */
+/** Prisma is a large download, so only the full run, `test:extras` and a run with this variable have it. */
 const HAS_PRISMA = IS_FULL_RUN || Boolean(process.env['LOCKED_WITH_PRISMA']);
 
 /** MySQL is a large download, so only the full run has it. */

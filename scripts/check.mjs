@@ -1,0 +1,25 @@
+// `npm run check`: the static checks.
+import pMap from 'p-map';
+import { buildForTests } from './support/build.mjs';
+import { Report } from './support/report.mjs';
+import { capture } from './support/run.mjs';
+import { main } from './support/script.mjs';
+
+const CHECKS = {
+  'lint and types': ['oxlint'],
+  format: ['oxfmt', '--check', '.'],
+  imports: ['depcruise', 'lib', 'sample-app'],
+  'unused code': ['knip', '--no-progress'],
+  'public API': ['node', 'scripts/api.mjs'],
+};
+
+await main(async () => {
+  const report = new Report();
+  const runCheck = async ([name, [command, ...args]]) => {
+    const hasPassed = await report.attempt(name, async () => void (await capture(command, args)));
+    if (hasPassed) report.add({ passed: 1, failed: 0, problems: [], retries: [] });
+  };
+  const isBuilt = await report.attempt('build', async () => ((await buildForTests()) ? '' : '(up to date)'));
+  if (isBuilt) await pMap(Object.entries(CHECKS), runCheck, { concurrency: 2 });
+  return report.finish();
+});

@@ -1,0 +1,10 @@
+import { toServerName } from '../../test/support/servers/assert-declared.mjs';
+import { listPackages } from './inspect.mjs';
+
+/** Returns the names that `assertDeclared()` accepts in a project with these requirements. */
+export function listDeclaredNames(requirements) {
+  return requirements.flatMap(({ name, isReplaceable }) => {
+    const server = toServerName(name);
+    return isReplaceable ? [server] : [server, name, ...listPackages(name)];
+  });
+}

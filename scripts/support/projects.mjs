@@ -1,0 +1,45 @@
+// Reads the declarations in test/projects.mjs.
+import { PROJECTS as DECLARED } from '../../test/projects.mjs';
+
+/** @type {Record<string, import('../../test/projects.mjs').Project>} */
+export const PROJECTS = DECLARED;
+export const PROJECT_NAMES = Object.keys(PROJECTS);
+
+const TAGS = PROJECT_NAMES.filter((name) => !PROJECTS[name].folders);
+const FOLDERS = PROJECT_NAMES.flatMap((name) => PROJECTS[name].folders ?? []);
+
+/** Returns the options of a Jest project that select its specs. */
+export function getSpecPatterns(name) {
+  const { folders } = PROJECTS[name];
+  if (!folders) return { testMatch: [`**/*.${name}.spec.ts`] };
+  const innerFolders = FOLDERS.filter((inner) => folders.some((folder) => inner.startsWith(`${folder}/`)));
+  return {
+    testMatch: folders.map((folder) => `<rootDir>/${folder}/**/*[.-]spec.ts`),
+    testPathIgnorePatterns: [`[.](${TAGS.join('|')})[.]spec[.]ts$`, ...innerFolders.map((folder) => `/${folder}/`)],
+  };
+}
+
+/** Returns the projects that an npm script runs. */
+export function listProjects(command) {
+  return PROJECT_NAMES.filter((name) => command === 'test:all' || PROJECTS[name].command === command);
+}
+
+export function isSerial(name, isFullRun) {
+  const { serial } = PROJECTS[name];
+  return serial === 'always' || (serial === 'in a full run' && isFullRun);
+}
+
+/**
+ * Returns what the projects declare. A server is replaceable if a URL or Docker will do for all of them.
+ *
+ * @param {readonly string[]} names
+ * @returns {{ name: string, isReplaceable: boolean }[]}
+ */
+export function listRequirements(names, env) {
+  const projects = names.map((name) => PROJECTS[name]);
+  const local = projects.flatMap(({ needs = [], fullRunNeeds = [] }) =>
+    env.LOCKED_ALL_ROUNDS ? [...needs, ...fullRunNeeds] : needs,
+  );
+  const servers = projects.flatMap((project) => project.servers ?? []);
+  return [...new Set([...servers, ...local])].map((name) => ({ name, isReplaceable: !local.includes(name) }));
+}

@@ -1,0 +1,87 @@
+// The Jest projects. The path of a spec selects its project: the tag in `<name>.<tag>.spec.ts`, or else the innermost of
+// the folders below. A spec fails on every machine if it starts something that its project does not declare.
+
+/**
+ * @typedef {object} Project
+ * @property {'test' | 'test:slow' | 'test:faults' | 'test:extras'} command the npm script that runs it, besides `test:all`
+ * @property {string[]} [folders] a project without folders has the specs whose tag is its name
+ * @property {string[]} [servers] servers that its specs only connect to: a URL, a local program or Docker will do
+ * @property {string[]} [needs] local programs, downloads and folders of `tools/`. Its specs may kill these servers
+ * @property {string[]} [fullRunNeeds] what a full run needs in addition
+ * @property {'always' | 'in a full run'} [serial] when its specs must run one at a time, beside no other spec
+ * @property {boolean} [skipsBuild] whether its specs do without `dist`
+ */
+
+const SQL = ['postgres', 'mariadb'];
+const BACKENDS = ['redis', ...SQL, 'zookeeper'];
+/** The lock clients of Python and Java. */
+const FOREIGN_CLIENTS = ['redis-py', 'kazoo', 'curator'];
+const PRISMA = ['tools/prisma', 'tools/prisma-6'];
+/** A full run tests every database client, also on MySQL. */
+const ALL_CLIENTS = ['mysql', 'node-24', 'tools/clients', 'tools/mikro-orm-7.1', ...PRISMA];
+
+/** @satisfies {Record<string, Project>} */
+export const PROJECTS = {
+  unit: { command: 'test', folders: ['test/unit', 'test/mutation'], skipsBuild: true },
+  integration: { command: 'test', folders: ['test/integration', 'sample-app'] },
+  redis: { command: 'test', servers: ['redis'] },
+  postgres: { command: 'test', servers: ['postgres'], fullRunNeeds: [...SQL, ...ALL_CLIENTS] },
+  sql: { command: 'test', servers: SQL, fullRunNeeds: [...SQL, ...ALL_CLIENTS] },
+
+  slow: {
+    command: 'test:slow',
+    needs: [...BACKENDS, 'pgbouncer', 'pgpool', 'faketime', 'python'],
+    fullRunNeeds: ALL_CLIENTS,
+  },
+  package: {
+    command: 'test:slow',
+    folders: ['test/package'],
+    needs: ['redis', 'postgres', 'node-24', 'tools/docs'],
+    fullRunNeeds: ['chromium'],
+  },
+  e2e: { command: 'test:slow', folders: ['test/e2e'], needs: ['redis', ...SQL], serial: 'in a full run' },
+
+  faults: {
+    command: 'test:faults',
+    folders: ['test/faults'],
+    needs: [...BACKENDS, ...FOREIGN_CLIENTS, 'pgbouncer', 'gcc', 'python', 'node-24'],
+  },
+  transactions: {
+    command: 'test:faults',
+    folders: ['test/faults/fencing', 'test/faults/lost-lease'],
+    needs: [...BACKENDS, ...(process.env.LOCKED_WITH_PRISMA ? PRISMA : [])],
+    fullRunNeeds: [...ALL_CLIENTS, 'cassandra'],
+  },
+  messages: {
+    command: 'test:faults',
+    folders: ['test/faults/messages'],
+    needs: ['redis', 'rabbitmq', 'nats', 'mosquitto'],
+    fullRunNeeds: ['kafka', 'rabbitmq-4'],
+  },
+  samples: {
+    command: 'test:faults',
+    folders: ['test/faults/samples', 'test/faults/fleet'],
+    needs: BACKENDS,
+    serial: 'in a full run',
+  },
+  harness: {
+    command: 'test:faults',
+    folders: ['test/faults/harness'],
+    needs: [...BACKENDS, 'faketime'],
+    fullRunNeeds: ['mongodb', 'cassandra'],
+    serial: 'in a full run',
+  },
+  timing: { command: 'test:faults', needs: [...BACKENDS, ...FOREIGN_CLIENTS, 'pgbouncer'], serial: 'always' },
+
+  prisma: { command: 'test:extras', needs: ['redis', ...SQL, ...PRISMA], fullRunNeeds: ALL_CLIENTS },
+  tools: {
+    command: 'test:extras',
+    needs: [...SQL, 'node-24', 'tools/clients', 'tools/mikro-orm-7.1', 'tools/typeorm-0.3', ...PRISMA],
+    fullRunNeeds: ALL_CLIENTS,
+  },
+  mysql: { command: 'test:extras', needs: ['mysql'] },
+  kafka: { command: 'test:extras', servers: ['redis'], needs: ['kafka'] },
+  mongodb: { command: 'test:extras', needs: ['mongodb', ...BACKENDS, 'gcc', 'faketime'], serial: 'always' },
+  cassandra: { command: 'test:extras', needs: ['cassandra', ...BACKENDS, 'gcc', 'faketime'], serial: 'always' },
+  extras: { command: 'test:extras', needs: [...BACKENDS, 'chromium'], serial: 'always' },
+};
