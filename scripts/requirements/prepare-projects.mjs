@@ -23,7 +23,11 @@ export async function prepareProjects(projects, env, { mayOmit }) {
     const needed = listRequirements([project], env).map(({ name }) => name);
     const lacking = plan.unavailable.filter(({ name }) => needed.includes(name));
     if (lacking.length === 0) runnable.push(project);
-    else notes.push(`NOT RUN: *.${project}.spec.ts, for lack of ${listNames(lacking)}. To run them:`, ...adviseOn(lacking));
+    else
+      notes.push(
+        `NOT RUN: *.${project}.spec.ts, for lack of ${listNames(lacking)}. To run them:`,
+        ...adviseOn(lacking),
+      );
   }
   return { runnable, notes };
 }

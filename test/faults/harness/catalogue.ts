@@ -59,7 +59,7 @@ export const SEPARATE_SPECS: readonly SeparateSpecs[] = [
   {
     id: 'F50',
     description: 'the server is configured to evict keys',
-    specs: { redis: 'test/integration/backends/redis/redis-startup-checks.spec.ts' },
+    specs: { redis: 'test/integration/backends/redis/redis-startup-checks.slow.spec.ts' },
   },
   { id: 'F52', specs: { sqlite: 'test/faults/sqlite/sqlite-busy.spec.ts' } },
   {
@@ -79,17 +79,17 @@ export const SEPARATE_SPECS: readonly SeparateSpecs[] = [
   {
     id: 'F62',
     description: 'a process exceeds its limit of held keys',
-    specs: { memory: 'test/integration/security/quotas.spec.ts' },
+    specs: { memory: 'test/integration/security/quotas.slow.spec.ts' },
   },
   {
     id: 'F63',
     description: 'keys contain malicious input',
-    specs: onAll('test/integration/security/hostile-keys.spec.ts'),
+    specs: onAll('test/integration/security/hostile-keys.slow.spec.ts'),
   },
   {
     id: 'F64',
     description: 'options contain malicious input',
-    specs: onAll('test/integration/security/hostile-options.spec.ts'),
+    specs: onAll('test/integration/security/hostile-options.slow.spec.ts'),
   },
   inMemory('F65', 'hand-over'),
   { id: 'F66', description: 'HTTP clients disconnect', specs: { memory: 'test/integration/nest/http.spec.ts' } },

@@ -1,4 +1,4 @@
-// Child process of frozen-process.spec.ts. It imitates AWS Lambda: it stops itself as soon as it has answered a request.
+// Child process of frozen-process.extras.spec.ts. It imitates AWS Lambda: it stops itself as soon as it has answered a request.
 // Usage: node frozen-process.child.mjs <Redis URL> <lease in ms>
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createKeyv } from '@keyv/redis';

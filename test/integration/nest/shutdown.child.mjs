@@ -1,4 +1,4 @@
-// A NestJS application that uses the built package. shutdown.spec.ts forks it, sends it commands and records its
+// A NestJS application that uses the built package. shutdown.slow.spec.ts forks it, sends it commands and records its
 // events.
 import 'reflect-metadata';
 import http from 'node:http';

@@ -1,77 +1,59 @@
-import { SUITES } from '../../../scripts/support/suites.mjs';
-import { readTestOptions, selectStages } from '../../../scripts/support/test-options.mjs';
+import { planJestRuns, readTestOptions, selectProjects } from '../../../scripts/support/test-options.mjs';
+
+const read = (line: string) => readTestOptions(line.split(' ').filter(Boolean));
 
 describe('the arguments of npm test', () => {
   it.each([
-    [[], { node: undefined, rest: [], suite: 'default', filtersByName: false, jestArgs: [] }],
-    [['--slow'], { node: undefined, rest: ['--slow'], suite: 'slow', filtersByName: false, jestArgs: [] }],
-    [['--faults'], { node: undefined, rest: ['--faults'], suite: 'faults', filtersByName: false, jestArgs: [] }],
-    [['--all'], { node: undefined, rest: ['--all'], suite: 'all', filtersByName: false, jestArgs: [] }],
+    ['', { node: undefined, rest: [], command: 'test', selectsSpecs: false, filtersByName: false, jestArgs: [] }],
+    ['--slow', { rest: ['--slow'], command: 'test:slow', jestArgs: [] }],
+    ['--faults -w 3', { command: 'test:faults', selectsSpecs: false, jestArgs: ['-w', '3'] }],
+    ['--all --project=timing', { command: 'test:all', project: 'timing', jestArgs: [] }],
     [
-      ['--node', '24', 'test/unit', '-t', 'x'],
-      {
-        node: '24',
-        rest: ['test/unit', '-t', 'x'],
-        suite: 'default',
-        filtersByName: true,
-        jestArgs: ['test/unit', '-t', 'x'],
-      },
+      '--node 24 test/unit -t x',
+      { node: '24', selectsSpecs: true, filtersByName: true, rest: ['test/unit', '-t', 'x'] },
     ],
-    [['--all', '--node', '26'], { node: '26', rest: ['--all'], suite: 'all', filtersByName: false, jestArgs: [] }],
-  ])('parses %j', (args, options) => {
-    expect(readTestOptions(args)).toEqual(options);
+    ['--all --node 26', { node: '26', rest: ['--all'], command: 'test:all', jestArgs: [] }],
+  ])('parses "%s"', (line, options) => {
+    expect(read(line)).toMatchObject(options);
   });
 
-  it.each([[['--node']], [['--node', 'latest']], [['--node', '../24']]])('rejects %j with an explanation', (args) => {
-    expect(() => readTestOptions(args)).toThrow(/--node needs a version, such as 24/);
+  it.each([
+    ['--node', /--node needs a version, such as 24/],
+    ['--node latest', /--node needs a version, such as 24/],
+    ['--node ../24', /--node needs a version, such as 24/],
+    ['--project', /one of these names: unit, integration, redis/],
+    ['--slow --project unit', /one of these names: slow, package, e2e\./],
+    ['--project unit --project redis', /only once/],
+  ])('rejects "%s" with an explanation', (line, message) => {
+    expect(() => read(line)).toThrow(message);
   });
 });
 
-describe('the selection of stages', () => {
-  const select = (line: string) => selectStages(readTestOptions(line.split(' ')));
-
-  it('takes the checks, the mutants and all Jest runs by default', () => {
-    const runs = Object.entries(SUITES.all).map(([name, args]) => ({ name, args }));
-    expect(select('--all')).toEqual([{ name: 'checks' }, { name: 'mutants' }, ...runs]);
-  });
-
-  it('keeps all stages if only the number of workers is set', () => {
-    expect(select('--maxWorkers=2')).toEqual([
-      { name: 'checks' },
-      { name: 'specs', args: ['--maxWorkers=2', ...SUITES.default['specs']!] },
-    ]);
-  });
-
-  it.each(['--faults --maxWorkers=3', '--all --maxWorkers=3', '--faults --stage timing -w 3'])(
-    'keeps the timing stage serial for %s',
-    (line) => {
-      const args: string[] = select(line).find(({ name }) => name === 'timing')?.args;
-      expect(args.filter((arg) => !arg.startsWith('--test'))).toEqual(['--maxWorkers=1']);
-    },
-  );
-
-  const MATRIX = [
-    '--testMatch=**/test/faults/harness/harness.spec.ts',
-    expect.stringContaining('--testPathIgnorePatterns'),
-  ];
+describe('the Jest runs of a command', () => {
+  function plan(line: string): string[] {
+    const options = read(line);
+    return planJestRuns(selectProjects(options), options).map(({ args }) => args.join(' '));
+  }
 
   it.each([
-    ['--all --stage mutants', 'mutants', undefined],
-    ['--stage=checks --node=24', 'checks', undefined],
-    ['--all --stage fault-matrix', 'fault-matrix', [...MATRIX, '--maxWorkers=1']],
-    ['--all --stage fault-matrix -t redis', 'fault-matrix', ['-t', 'redis', ...MATRIX, '--maxWorkers=1']],
-    ['--all --stage fault-matrix --maxWorkers=2', 'fault-matrix', ['--maxWorkers=2', ...MATRIX]],
-    ['--all sqlite', 'specs', ['sqlite']],
-  ])('takes one stage for %s', (line, name, args) => {
-    expect(select(line)).toEqual([{ name, args }]);
+    ['--slow --maxWorkers=2', ['--maxWorkers=2 --selectProjects slow package e2e']],
+    ['--slow knex', ['knex --selectProjects slow package e2e']],
+    ['--project redis', ['--selectProjects redis']],
+    ['--faults --project harness', ['--selectProjects harness']],
+    ['--all --project harness -t redis', ['-t redis --maxWorkers=1 --selectProjects harness']],
+    ['--faults --project timing -w 3', ['--maxWorkers=1 --selectProjects timing']],
+  ])('for "%s" are %j', (line, runs) => {
+    expect(plan(line)).toEqual(runs);
   });
 
-  it.each([
-    ['--all --stage', /one of these names: checks, mutants, fault-matrix/],
-    ['--stage mutants', /one of these names: checks, specs\./],
-    ['--stage checks --stage specs', /only once/],
-    ['--stage checks sqlite', /takes no arguments/],
-  ])('rejects %s', (line, message) => {
-    expect(() => select(line)).toThrow(message);
+  it('keep the timing specs apart and serial, whatever the number of workers', () => {
+    const [parallel, serial] = plan('--faults --maxWorkers=3');
+    expect(parallel).toMatch(/^--maxWorkers=3 --selectProjects faults /);
+    expect(parallel).not.toContain('timing');
+    expect(serial).toBe('--maxWorkers=1 --selectProjects timing');
+  });
+
+  it('look in every project for a spec that npm test is given', () => {
+    expect(plan('sqlite')).toEqual([expect.stringMatching(/^sqlite --selectProjects unit .* faults .* mongodb /)]);
   });
 });

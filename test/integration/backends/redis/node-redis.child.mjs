@@ -1,4 +1,4 @@
-// Child process of node-redis.spec.ts. It waits for a lock, closes everything, and must then exit by itself.
+// Child process of node-redis.slow.spec.ts. It waits for a lock, closes everything, and must then exit by itself.
 // Usage: node node-redis.child.mjs <package> <Redis URL>
 import { Locker } from 'nestjs-locked/core';
 import { redis } from 'nestjs-locked/redis';

@@ -2,7 +2,7 @@ import type { Pool } from 'pg';
 
 export * from './any.js';
 
-/** An imitation. test/integration/backends/sql/advisory-locks.spec.ts runs the page on PostgreSQL. */
+/** An imitation. test/integration/backends/sql/advisory-locks.slow.spec.ts runs the page on PostgreSQL. */
 export const pool = {
   connect: () => Promise.resolve({ query: () => Promise.resolve(), release: () => undefined }),
 } as unknown as Pool;

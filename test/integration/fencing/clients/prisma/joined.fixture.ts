@@ -10,7 +10,7 @@ export type Model = Record<
   (args: object) => Promise<{ balance: number }>
 >;
 
-/** The generated types exist only after the installation. `recipe.spec.ts` compiles against them. */
+/** The generated types exist only after the installation. `recipe.prisma.spec.ts` compiles against them. */
 export interface Prisma {
   get account(): Model;
   set account(model: Model);

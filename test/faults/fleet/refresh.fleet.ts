@@ -2,7 +2,7 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 
-const CHILD = join(process.cwd(), 'test/faults/refresh.child.mjs');
+const CHILD = join(process.cwd(), 'test/faults/fleet/refresh.child.mjs');
 const PROCESSES = 4;
 
 /** A message from a child process about one cache key. */

@@ -9,7 +9,7 @@ import { importTool } from '../open-client.mjs';
 type Query = Promise<{ balance: number }> & { orders(): Promise<unknown> };
 type Model = Record<'update' | 'create' | 'findUnique' | 'deposit', (args: object) => Query>;
 
-/** The generated types exist only after the installation. `recipe.spec.ts` compiles against them. */
+/** The generated types exist only after the installation. `recipe.prisma.spec.ts` compiles against them. */
 interface Prisma {
   readonly account: Model;
   readonly order: Model;

@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
-import { serializeMetadata } from '../../lib/core/recipes/refresh/cache.metadata.js';
-import { type RedisServer, startRedis } from '../support/servers/redis-server.js';
-import { retryOnStall, TimingFailure } from '../support/timing/retry-on-stall.js';
-import { timeoutForRounds, rounds, firstInQuickRun } from '../support/rounds.js';
-import { LEASE_BASED_BACKENDS, type LeaseBasedBackend } from '../support/fixtures/contended-backends.js';
+import { serializeMetadata } from '../../../lib/core/recipes/refresh/cache.metadata.js';
+import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
+import { retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
+import { timeoutForRounds, rounds, firstInQuickRun } from '../../support/rounds.js';
+import { LEASE_BASED_BACKENDS, type LeaseBasedBackend } from '../../support/fixtures/contended-backends.js';
 import { type RequestResult, RefreshFleet } from './refresh.fleet.js';
 
 /** The number of callers in each of the four processes. */

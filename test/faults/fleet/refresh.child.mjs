@@ -3,7 +3,7 @@
 // Usage: node refresh.child.mjs <backend URL> <Redis URL of the cache>
 import { Redis } from 'ioredis';
 import { lockChannels, Locker } from 'nestjs-locked/core';
-import { openBackend } from '../support/processes/open-backend.mjs';
+import { openBackend } from '../../support/processes/open-backend.mjs';
 
 const [url, cacheUrl] = process.argv.slice(2);
 const locks = new Locker(await openBackend(url));

@@ -1,0 +1,45 @@
+import { execFileSync } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { DEPENDENT_SPECS } from '../../../scripts/support/newest-packages.mjs';
+import { listProjects, PROJECT_NAMES } from '../../../scripts/support/projects.mjs';
+import { runNode } from '../../support/processes/run-node.js';
+
+async function listSpecs(project: string): Promise<string[]> {
+  const args = ['node_modules/jest/bin/jest.js', '--listTests', '--json', '--selectProjects', project];
+  const { code, output } = await runNode(args);
+  expect(code).toBe(0);
+  return JSON.parse(output.slice(output.indexOf('["'))) as string[];
+}
+
+/** Returns the values of a key of a workflow's matrix, in either form of a YAML list. */
+function readMatrix(workflow: string, key: string): string[] {
+  const text = readFileSync(`.github/workflows/${workflow}`, 'utf8');
+  const [, inline, block = ''] = new RegExp(`^ {8}${key}:(?: \\[(.*)\\]|((?:\\n +- .*)+))`, 'm').exec(text) ?? [];
+  const values = inline?.split(', ') ?? block.split(/\n +- /).slice(1);
+  return values.map((value) => value.replaceAll("'", ''));
+}
+
+describe('the Jest projects', () => {
+  it('have every spec exactly once', async () => {
+    const args = ['ls-files', '--cached', '--others', '--exclude-standard', '*spec.ts', ':!scripts/apps'];
+    const files = execFileSync('git', args, { encoding: 'utf8' }).trim().split('\n');
+    const specs: string[] = [];
+    for (const project of PROJECT_NAMES) specs.push(...(await listSpecs(project)));
+    const expected = files.filter((file) => existsSync(file)).map((file) => resolve(file));
+    expect(specs.sort()).toEqual(expected.sort());
+  }, 120_000);
+
+  it('all run in ci.yml', () => {
+    const run = [...readMatrix('ci.yml', 'script').flatMap(listProjects), ...readMatrix('ci.yml', 'project')];
+    expect(run.sort()).toEqual([...PROJECT_NAMES].sort());
+  });
+
+  it('each have a job in full.yml', () => {
+    expect(readMatrix('full.yml', 'project')).toEqual(PROJECT_NAMES);
+  });
+});
+
+it('newest.yml has a job for each group of specs that test:newest runs', () => {
+  expect(readMatrix('newest.yml', 'specs')).toEqual(DEPENDENT_SPECS);
+});

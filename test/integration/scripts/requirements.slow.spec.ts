@@ -1,0 +1,88 @@
+import { mkdtemp, rm, symlink } from 'node:fs/promises';
+import { createServer, type AddressInfo } from 'node:net';
+import { once } from 'node:events';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { listDeclaredNames } from '../../../scripts/requirements/declared.mjs';
+import { prepareProjects } from '../../../scripts/requirements/prepare-projects.mjs';
+import { listRequirements } from '../../../scripts/support/projects.mjs';
+import { runNode } from '../../support/processes/run-node.js';
+import { findOrInstall } from '../../support/servers/programs.js';
+import { RedisServer } from '../../support/servers/redis-server.js';
+import { startServer } from '../../support/servers/start-server.js';
+
+const declaredBy = (project: string): NodeJS.ProcessEnv => ({
+  ...process.env,
+  LOCKED_DECLARED: listDeclaredNames(listRequirements([project], {})).join(','),
+});
+
+describe('a spec fails, although this machine has what it needs,', () => {
+  it('if it uses a program that its project does not declare', async () => {
+    await expect(findOrInstall({ program: 'sh', packages: ['dash'] }, process.env)).rejects.toThrow(
+      /uses dash.*projects\.mjs/,
+    );
+  });
+
+  it('if it uses an undeclared server that a URL names', async () => {
+    const env = { ...declaredBy('postgres'), LOCKED_REDIS_URL: 'redis://127.0.0.1:1' };
+    await expect(startServer('redis', env)).rejects.toThrow(/uses a redis server/);
+  });
+
+  it('if it controls a server that its project only connects to', async () => {
+    await expect(RedisServer.start({}, declaredBy('redis'))).rejects.toThrow(/uses redis-server/);
+  });
+});
+
+it('a full run needs the large downloads of the other database clients', () => {
+  const listNames = (env: object) => listRequirements(['postgres'], env).map(({ name }) => name);
+  expect(listNames({})).toEqual(['postgres']);
+  expect(listNames({ LOCKED_ALL_ROUNDS: '1' })).toEqual(expect.arrayContaining(['mysql', 'tools/prisma']));
+});
+
+describe('on a machine that lacks Redis and cannot install it', () => {
+  let env: NodeJS.ProcessEnv & { PATH: string };
+
+  beforeEach(async () => {
+    env = { PATH: await mkdtemp(join(tmpdir(), 'nestjs-locked-path-')), LOCKED_NO_APT: '1', LOCKED_SKIP_BUILD: '1' };
+    await symlink(process.execPath, join(env.PATH, 'node'));
+  });
+  afterEach(() => rm(env.PATH, { recursive: true }));
+
+  it('npm test runs the other projects, and says how to enable this one', async () => {
+    const { runnable, notes } = await prepareProjects(['unit', 'redis'], env, { mayOmit: true });
+    expect(runnable).toEqual(['unit']);
+    expect(notes.join('\n')).toMatch(/NOT RUN: \*\.redis\.spec\.ts.*apt-get install redis-server.*LOCKED_REDIS_URL/s);
+  });
+
+  it.each([
+    ['every server is required', [], { LOCKED_REQUIRE_SERVERS: '1' }],
+    ['the project is selected', ['--project', 'redis'], {}],
+    ['the command is test:slow', ['--slow'], {}],
+  ])('the command stops with one message if %s', async (_, args, variables) => {
+    const { code, output } = await runNode(['scripts/test.mjs', ...args], { env: { ...env, ...variables } });
+    expect(output.match(/sudo apt-get install .*/g)).toEqual([expect.stringContaining('redis-server')]);
+    expect(output).not.toMatch(/build|Tests:/i);
+    expect(code).toBe(1);
+  });
+
+  it('a spec that is selected by name fails', async () => {
+    const { code, output } = await runNode(['node_modules/jest/bin/jest.js', 'nest/bullmq.redis'], { env });
+    expect(output).toMatch(/This machine lacks redis.*This test needs redis/s);
+    expect(code).toBe(1);
+  }, 120_000);
+
+  it('a URL replaces the program for as long as its server is reachable', async () => {
+    const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    env['LOCKED_REDIS_URL'] = `redis://:secret@127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const prepare = () => prepareProjects(['redis'], env, { mayOmit: true });
+    try {
+      expect(await prepare()).toEqual({ runnable: ['redis'], notes: [] });
+    } finally {
+      await once(server.close(), 'close');
+    }
+    await expect(prepare()).rejects.toMatchObject({
+      message: 'The server in LOCKED_REDIS_URL is unreachable (ECONNREFUSED). Start it, or unset the variable.',
+    });
+  });
+});
