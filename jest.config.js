@@ -30,6 +30,7 @@ export const PROJECT_OPTIONS = {
     '^nestjs-locked/(cassandra|compare-and-swap|memory|mongodb|redis|typeorm|zookeeper)$':
       '<rootDir>/lib/backends/$1/index.ts',
     '^nestjs-locked/(postgres|mysql|sqlite)$': '<rootDir>/lib/backends/sql/$1/index.ts',
+    '^playwright-core$': '<rootDir>/tools/checks/node_modules/playwright-core/index.mjs',
     '^(\\.{1,2}/.*)\\.js$': '$1',
   },
 };

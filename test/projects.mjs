@@ -36,7 +36,7 @@ export const PROJECTS = {
   package: {
     command: 'test:slow',
     folders: ['test/package'],
-    needs: ['redis', 'postgres', 'node-24', 'tools/docs'],
+    needs: ['redis', 'postgres', 'node-24', 'tools/docs', 'tools/checks'],
     fullRunNeeds: ['chromium'],
   },
   e2e: { command: 'test:slow', folders: ['test/e2e'], needs: ['redis', ...SQL], serial: 'in a full run' },
@@ -83,5 +83,5 @@ export const PROJECTS = {
   kafka: { command: 'test:extras', servers: ['redis'], needs: ['kafka'] },
   mongodb: { command: 'test:extras', needs: ['mongodb', ...BACKENDS, 'gcc', 'faketime'], serial: 'always' },
   cassandra: { command: 'test:extras', needs: ['cassandra', ...BACKENDS, 'gcc', 'faketime'], serial: 'always' },
-  extras: { command: 'test:extras', needs: [...BACKENDS, 'chromium'], serial: 'always' },
+  extras: { command: 'test:extras', needs: [...BACKENDS, 'chromium', 'tools/checks'], serial: 'always' },
 };

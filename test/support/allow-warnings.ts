@@ -3,6 +3,6 @@
  * neither printed nor required, so they may depend on timing. A process warning is matched as `<code> <message>`.
  */
 export function allowWarnings(...patterns: RegExp[]): void {
-  // Set by jest/output-guard.mjs. Stryker uses an environment without the guard.
+  // Set by jest/output-guard.mjs.
   (globalThis as { allowedWarnings?: RegExp[] }).allowedWarnings?.push(...patterns);
 }
