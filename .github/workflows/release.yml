@@ -1,3 +1,5 @@
+# Attaches the tested tarball to a GitHub release, and publishes it to npm.
+#
 # Uses trusted publishing, so there is no npm token. Provenance needs a public repository. Only an existing package can
 # have a trusted publisher, so publish the first version by hand, without provenance:
 #
@@ -10,7 +12,7 @@
 #      npm trust github nestjs-locked --repo <owner>/<repository> --file release.yml --env npm --allow-publish
 #
 #    The workflow needs `--allow-publish`. The permission to stage a version is not enough.
-# 4. Re-run the failed jobs. They find the same tarball on npm, and create the GitHub release.
+# 4. Re-run the job `npm`. It finds the same tarball on npm, and passes.
 name: Release
 
 on:
@@ -90,8 +92,9 @@ jobs:
             npm publish ./nestjs-locked-*.tgz --provenance --access public
           fi
 
+  # Independent of npm, so that users can install the built package even if npm refuses it.
   github:
-    needs: npm
+    needs: [test, apps]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
