@@ -3,9 +3,9 @@
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { computeChecksum } from './public-api/checksum.mjs';
-import { writeReports } from './public-api/reports.mjs';
+import { computeChecksum } from '../tools/checks/public-api/checksum.mjs';
 import { build } from './support/build.mjs';
+import { installCheckTools } from './support/check-tools.mjs';
 import { capture } from './support/run.mjs';
 import { main, ROOT, ScriptError } from './support/script.mjs';
 
@@ -15,7 +15,7 @@ const REFERENCE = join(ROOT, 'docs/api');
 const CHECKSUM = join(REPORTS, 'reference.sha256');
 
 async function writeReference(folder) {
-  const { generatePages } = await import('./public-api/pages.mjs');
+  const { generatePages } = await import('../tools/checks/public-api/pages.mjs');
   for (const [name, text] of await generatePages()) writeFileSync(join(folder, name), text);
 }
 
@@ -31,6 +31,9 @@ function replaceFolder(committed, actual) {
 }
 
 await main(async () => {
+  await installCheckTools();
+  // This module imports packages that may only just have been installed.
+  const { writeReports } = await import('../tools/checks/public-api/reports.mjs');
   await build();
   const temp = mkdtempSync(join(tmpdir(), 'nestjs-locked-api-'));
   try {

@@ -2,14 +2,16 @@
 import './support/node-version.mjs';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { printFromHook } from './support/hook-output.mjs';
 import { main, ROOT } from './support/script.mjs';
 
 await main(async () => {
+  const isHook = process.env.npm_lifecycle_event === 'prepare';
   // `npm ci --omit=dev` runs the hook, too.
-  if (process.env.npm_lifecycle_event === 'prepare' && !existsSync(join(ROOT, 'node_modules/@nestjs/cli'))) {
+  if (isHook && !existsSync(join(ROOT, 'node_modules/@nestjs/cli'))) {
     console.error('Not built: the development packages are not installed.');
     return;
   }
   const { build } = await import('./support/build.mjs');
-  await build();
+  await build(isHook ? printFromHook : console.error);
 });

@@ -1,6 +1,7 @@
 // `npm run check`: the static checks.
 import pMap from 'p-map';
 import { buildForTests } from './support/build.mjs';
+import { installCheckTools, WITH_CHECK_TOOLS } from './support/check-tools.mjs';
 import { Report } from './support/report.mjs';
 import { capture } from './support/run.mjs';
 import { main } from './support/script.mjs';
@@ -14,9 +15,10 @@ const CHECKS = {
 };
 
 await main(async () => {
+  await installCheckTools();
   const report = new Report();
   const runCheck = async ([name, [command, ...args]]) => {
-    const hasPassed = await report.attempt(name, async () => void (await capture(command, args)));
+    const hasPassed = await report.attempt(name, async () => void (await capture(command, args, WITH_CHECK_TOOLS)));
     if (hasPassed) report.add({ passed: 1, failed: 0, problems: [], retries: [] });
   };
   const isBuilt = await report.attempt('build', async () => ((await buildForTests()) ? '' : '(up to date)'));

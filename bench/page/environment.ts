@@ -24,5 +24,5 @@ export function readPackageVersion(name: string): string {
 
 /** Formats generated files in the same way as all others. */
 export function formatFiles(files: readonly string[]): void {
-  execFileSync(process.execPath, ['node_modules/oxfmt/bin/oxfmt', ...files]);
+  execFileSync(process.execPath, ['tools/checks/node_modules/oxfmt/bin/oxfmt', ...files]);
 }

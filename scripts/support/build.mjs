@@ -3,26 +3,29 @@ import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync 
 import { join } from 'node:path';
 import lockfile from 'proper-lockfile';
 import { writeCommonJs } from './commonjs.mjs';
-import { capture } from './run.mjs';
+import { compile, findCompiler } from './compiler.mjs';
 import { ROOT } from './script.mjs';
 
 const DIST = join(ROOT, 'dist');
-const CONFIGURATION = ['tsconfig.json', 'nest-cli.json', 'package.json', 'package-lock.json'];
+const CONFIGURATION = ['tsconfig.json', 'package.json', 'package-lock.json'];
 
-/** Builds the library and the sample application. Returns whether anything had to be compiled. */
-export function build() {
+/**
+ * Builds the library and the sample application. Returns whether anything had to be compiled.
+ *
+ * @param {(message: string) => void} print shows the progress
+ */
+export function build(print = console.error) {
   return buildIfChanged(
     'package',
     ['lib', 'sample-app', 'scripts/support/commonjs.mjs', ...CONFIGURATION],
     async () => {
-      console.error('Building lib and sample-app …');
+      const { version } = findCompiler();
+      if (version < 7) print('The native program of TypeScript 7 is not installed, so the build takes longer.');
+      print(`Building nestjs-locked with TypeScript ${version} …`);
       rmSync(DIST, { recursive: true, force: true });
-      await capture('nest', ['build', 'lib']);
+      await compile(['-p', 'lib/tsconfig.lib.json']);
       // Both read dist/lib: the sample imports the package by its name.
-      await Promise.all([
-        capture('nest', ['build', 'sample-app']),
-        writeCommonJs(join(DIST, 'lib'), join(DIST, 'commonjs')),
-      ]);
+      await Promise.all([compile(['-p', 'sample-app/tsconfig.app.json']), writeCommonJs()]);
     },
   );
 }
@@ -32,7 +35,7 @@ export async function buildForTests() {
   await build();
   return await buildIfChanged('harness', ['test/faults/harness', 'test/support'], async () => {
     rmSync(join(DIST, 'test'), { recursive: true, force: true });
-    await capture('tsc', ['-p', 'test/faults/harness', '--noCheck']);
+    await compile(['-p', 'test/faults/harness', '--noCheck']);
   });
 }
 

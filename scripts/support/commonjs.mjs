@@ -1,5 +1,10 @@
-import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { compile } from './compiler.mjs';
+import { ROOT } from './script.mjs';
+
+const MODULES = join(ROOT, 'dist/lib');
+const COPY = join(ROOT, 'dist/commonjs');
 
 /**
  * Matches TypeScript's CommonJS output for `import()`. It has to be rewritten, because bundlers only tolerate a missing
@@ -7,24 +12,23 @@ import { dirname, join } from 'node:path';
  */
 const DEFERRED_REQUIRE = /Promise\.resolve\(\)\.then\(\(\) => (__importStar\(require\([^()]+\)\))\)/g;
 
+function rewrite(file) {
+  const code = readFileSync(file, 'utf8');
+  writeFileSync(
+    file,
+    code.replace(DEFERRED_REQUIRE, 'Promise.resolve($1)').replaceAll('import.meta.url', '__filename'),
+  );
+}
+
 /**
- * Converts a folder of ES modules to CommonJS, and copies their type declarations. Jest and other tools that cannot
+ * Converts the ES modules in dist/lib to CommonJS, and copies their type declarations. Jest and other tools that cannot
  * `require()` ES modules use this copy.
  */
-export async function writeCommonJs(from, to) {
-  // Imported on demand: loading TypeScript takes longer than finding that the build is up to date.
-  const { default: ts } = await import('typescript');
-  const compilerOptions = { module: ts.ModuleKind.CommonJS, target: ts.ScriptTarget.ESNext, esModuleInterop: true };
-  for (const file of readdirSync(from, { recursive: true })) {
-    const [source, target] = [join(from, file), join(to, file)];
-    mkdirSync(dirname(target), { recursive: true });
-    if (file.endsWith('.d.ts')) cpSync(source, target);
-    if (!file.endsWith('.js')) continue;
-    const { outputText } = ts.transpileModule(readFileSync(source, 'utf8'), { fileName: source, compilerOptions });
-    writeFileSync(
-      target,
-      outputText.replace(DEFERRED_REQUIRE, 'Promise.resolve($1)').replaceAll('import.meta.url', '__filename'),
-    );
+export async function writeCommonJs() {
+  await compile(['-p', 'lib/tsconfig.commonjs.json']);
+  for (const file of readdirSync(MODULES, { recursive: true })) {
+    if (file.endsWith('.d.ts')) cpSync(join(MODULES, file), join(COPY, file));
+    if (file.endsWith('.js')) rewrite(join(COPY, file));
   }
-  writeFileSync(join(to, 'package.json'), '{ "type": "commonjs" }\n');
+  writeFileSync(join(COPY, 'package.json'), '{ "type": "commonjs" }\n');
 }

@@ -1,6 +1,8 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { installCheckTools } from './check-tools.mjs';
+import { compile } from './compiler.mjs';
 import { capture, run } from './run.mjs';
 import { ROOT, ScriptError } from './script.mjs';
 import { copyWorkingTree } from './working-tree.mjs';
@@ -16,7 +18,11 @@ export class ScratchCopy {
   static async create() {
     const copy = new ScratchCopy();
     await copyWorkingTree(copy.#root);
-    symlinkSync(join(ROOT, 'node_modules'), join(copy.#root, 'node_modules'));
+    // The type check includes the browser specs, whose types are in tools/checks.
+    await installCheckTools();
+    for (const modules of ['node_modules', 'tools/checks/node_modules']) {
+      symlinkSync(join(ROOT, modules), join(copy.#root, modules));
+    }
     return copy;
   }
 
@@ -43,7 +49,7 @@ export class ScratchCopy {
           () => undefined,
         );
       }
-      await capture('tsc', ['-p', 'tsconfig.json'], { cwd: this.#root }).catch((error) => {
+      await compile(['-p', 'tsconfig.json'], { cwd: this.#root }).catch((error) => {
         throw new ScriptError(`${applied.join('\n')}\ndo not compile together:\n${error.message}`);
       });
       for (const patch of applied.toReversed()) await this.#apply('-R', patch);

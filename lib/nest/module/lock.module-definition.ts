@@ -13,13 +13,15 @@ import { LockShutdown } from '../lifecycle/lock.shutdown.js';
 import { LOCKERS, openLockers } from '../service/open-lockers.js';
 import { ApplicationTransactionRunner } from '../service/lock.transactions.js';
 
-const { ConfigurableModuleClass, MODULE_OPTIONS_TOKEN } = new ConfigurableModuleBuilder<LockModuleOptions>({
-  moduleName: 'Lock',
-})
+const generated = new ConfigurableModuleBuilder<LockModuleOptions>({ moduleName: 'Lock' })
   .setClassMethodName('forRoot')
   .setFactoryMethodName('createLockOptions')
   .setExtras<LockModuleExtras>({ isGlobal: true, names: undefined }, addProviders)
   .build();
+
+// Not destructured: TypeScript 7 would keep the pattern in the declaration file, which API Extractor cannot read.
+export const ConfigurableModuleClass = generated.ConfigurableModuleClass;
+const MODULE_OPTIONS_TOKEN = generated.MODULE_OPTIONS_TOKEN;
 
 /**
  * Adds the providers to the module definition. With `forRoot`, `extras` contains all options. With `forRootAsync`,
@@ -77,5 +79,3 @@ function addProviders(definition: DynamicModule, extras: LockModuleExtras & Lock
     exports: names.map(getLocksToken),
   };
 }
-
-export { ConfigurableModuleClass };

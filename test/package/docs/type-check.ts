@@ -1,10 +1,12 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises';
-import { join, relative, resolve } from 'node:path';
+import { delimiter, join, relative, resolve } from 'node:path';
 import { runNode } from '../../support/processes/run-node.js';
 import { OUTPUT_DIR, toModuleName, type Program, TYPE_STUBS_DIR } from './program.js';
 
 /** A file with a deliberate type error. If that error is not reported, the type check did not run. */
 const PROBE = join(OUTPUT_DIR, 'probe.ts');
+
+const TOOLS = resolve('tools/checks/node_modules');
 
 interface Diagnostic {
   readonly filename: string;
@@ -18,8 +20,10 @@ export async function typeCheck(programs: readonly Program[]): Promise<string[]>
   await writeFile(join(OUTPUT_DIR, 'tsconfig.json'), JSON.stringify(await createTsconfig()));
   const rules = join(OUTPUT_DIR, 'oxlint.json');
   await writeFile(rules, JSON.stringify({ categories: { correctness: 'off' }, options: OXLINT_OPTIONS }));
-  const args = ['node_modules/oxlint/bin/oxlint', '--config', rules, '--disable-nested-config', '--no-ignore'];
-  const { output } = await runNode([...args, '--format=json', OUTPUT_DIR]);
+  const args = [join(TOOLS, 'oxlint/bin/oxlint'), '--config', rules, '--disable-nested-config', '--no-ignore'];
+  // oxlint looks for its type checker on the PATH.
+  const env = { ...process.env, PATH: [join(TOOLS, '.bin'), process.env['PATH']].join(delimiter) };
+  const { output } = await runNode([...args, '--format=json', OUTPUT_DIR], { env });
   const { diagnostics } = JSON.parse(output) as { readonly diagnostics: readonly Diagnostic[] };
   const found = diagnostics.map((item) => ({ ...item, path: resolve(item.filename) }));
   if (!found.some(({ path }) => path === PROBE)) throw new Error(`Types were not checked: ${output}`);

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ROOT } from '../support/script.mjs';
+import { ROOT } from '../../../scripts/support/script.mjs';
 import { ENTRY_POINTS } from './entry-points.mjs';
 
 const TOOLS = ['typedoc', 'typedoc-plugin-missing-exports', 'typescript', 'oxfmt'];
@@ -11,8 +11,10 @@ export function computeChecksum(declarations, folder) {
   const inputs = [
     declarations,
     ENTRY_POINTS.map(({ specifier }) => specifier),
-    TOOLS.map((tool) => JSON.parse(readFileSync(join(ROOT, 'node_modules', tool, 'package.json'), 'utf8')).version),
-    readFolder(join(ROOT, 'scripts/public-api')),
+    TOOLS.map(
+      (tool) => JSON.parse(readFileSync(join(ROOT, 'tools/checks/node_modules', tool, 'package.json'), 'utf8')).version,
+    ),
+    readFolder(join(ROOT, 'tools/checks/public-api')),
     readFolder(folder),
   ];
   return `${createHash('sha256').update(JSON.stringify(inputs)).digest('hex')}\n`;
