@@ -50,6 +50,20 @@ jobs:
           # Adds Prisma to the clients of the random transaction tests.
           LOCKED_WITH_PRISMA: ${{ matrix.script == 'test:faults' && matrix.node == 24 && '1' || '' }}
 
+  nestjs-11:
+    name: NestJS 11
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    container:
+      image: node:24-bookworm
+      options: --init --shm-size=6g
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/test-container
+      - run: npm run test:nestjs-11
+
   extras:
     name: ${{ matrix.project }}
     runs-on: ubuntu-24.04

@@ -18,7 +18,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        script: [check, mutants]
+        script: [check, mutants, 'test:nestjs-11']
     container:
       image: node:24-bookworm
       options: --init --shm-size=6g

@@ -1,0 +1,13 @@
+import { readFileSync } from 'node:fs';
+import { listDowngrades } from '../../../scripts/support/nestjs-11-packages.mjs';
+
+describe('the packages of test:nestjs-11', () => {
+  it('have a version for every NestJS package of the repository', () => {
+    const manifest = JSON.parse(readFileSync('package.json', 'utf8')) as { devDependencies: object };
+    expect(listDowngrades(manifest)).toContainEqual({ name: '@nestjs/core', argument: '@nestjs/core@11' });
+  });
+
+  it('refuse a NestJS package whose version for NestJS 11 is unknown', () => {
+    expect(() => listDowngrades({ devDependencies: { '@nestjs/swagger': '^12.0.0' } })).toThrow('@nestjs/swagger');
+  });
+});
