@@ -30,6 +30,7 @@ services:
       MARIADB_RANDOM_ROOT_PASSWORD: 'yes'
     ports: ['127.0.0.1:${MARIADB_PORT:-3306}:3306']
     tmpfs: ['/var/lib/mysql']
+    volumes: ['./test/support/servers/mariadb-privileges.sql:/docker-entrypoint-initdb.d/privileges.sql:ro']
     healthcheck:
       test: ['CMD', 'healthcheck.sh', '--connect', '--innodb_initialized']
       interval: 1s

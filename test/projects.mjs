@@ -24,9 +24,10 @@ const ALL_CLIENTS = ['mysql', 'node-24', 'tools/clients', 'tools/mikro-orm-7.1',
 export const PROJECTS = {
   unit: { command: 'test', folders: ['test/unit', 'test/mutation'], skipsBuild: true },
   integration: { command: 'test', folders: ['test/integration', 'sample-app'] },
-  redis: { command: 'test', servers: ['redis'] },
+  redis: { command: 'test', servers: ['redis'], fullRunNeeds: ['redis'] },
   postgres: { command: 'test', servers: ['postgres'], fullRunNeeds: [...SQL, ...ALL_CLIENTS] },
   sql: { command: 'test', servers: SQL, fullRunNeeds: [...SQL, ...ALL_CLIENTS] },
+  'redis-sql': { command: 'test', servers: ['redis', ...SQL], fullRunNeeds: SQL },
 
   slow: {
     command: 'test:slow',

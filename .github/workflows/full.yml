@@ -43,6 +43,7 @@ jobs:
           - redis
           - postgres
           - sql
+          - redis-sql
           - slow
           - package
           - e2e

@@ -3,7 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DataSource, EntitySchema, type DataSourceOptions, type EntityManager } from 'typeorm';
 import { fenceTableDdl } from '../../../lib/fencing/index.js';
-import { startSqlServer, type SqlServer } from '../../support/servers/sql-server.js';
+import {
+  getDedicatedServer,
+  mayControl,
+  type SqlDatabase,
+  startSqlDatabase,
+} from '../../support/servers/sql-database.js';
+import type { SqlServer } from '../../support/servers/sql-server.js';
 import { sqliteDriver, type SqliteDriverName } from '../../support/clients/sqlite-engines.js';
 
 export { acquireOlderAndNewer, createLocker } from './leases.fixture.js';
@@ -43,10 +49,15 @@ export class FencingFixture {
   private constructor(
     readonly engine: FixtureEngine,
     readonly url: string,
-    readonly server: SqlServer | undefined,
+    /** Undefined on SQLite. */
+    readonly database: SqlDatabase | undefined,
     private readonly remove: () => Promise<void>,
     private readonly sqliteEngine?: SqliteDriverName,
   ) {}
+
+  get server(): SqlServer | undefined {
+    return this.database && getDedicatedServer(this.database);
+  }
 
   static async start(
     engine: FixtureEngine,
@@ -69,13 +80,14 @@ export class FencingFixture {
     return new FencingFixture('sqlite', join(folder, 'shop.db'), undefined, remove, sqliteEngine);
   }
 
-  static async #startServer(engine: 'postgres' | 'mariadb', config = {}): Promise<FencingFixture> {
-    const server = await startSqlServer(engine, { config: { max_connections: '120', ...config } });
-    return new FencingFixture(engine, server.url, server, () => server.stop());
+  static async #startServer(engine: 'postgres' | 'mariadb', config?: StartOptions['config']): Promise<FencingFixture> {
+    const options = config || mayControl(engine) ? { config: { max_connections: '120', ...config } } : undefined;
+    const database = await startSqlDatabase(engine, options);
+    return new FencingFixture(engine, database.url, database, () => database.stop());
   }
 
   async createTable(ddl: string, table: string): Promise<void> {
-    if (this.server) await this.server.createTable(ddl, table);
+    if (this.database) await this.database.createTable(ddl, table);
     else await (await this.open()).query(ddl);
   }
 
@@ -84,7 +96,7 @@ export class FencingFixture {
     const driver = sqliteDriver(this.sqliteEngine);
     const file = { type: 'better-sqlite3', database: this.url, driver, enableWAL: true, timeout: 0 };
     const pool = { type: this.engine, url: this.url, poolSize: 40 };
-    return { ...(this.server ? pool : file), entities: [Stock], ...options } as DataSourceOptions;
+    return { ...(this.database ? pool : file), entities: [Stock], ...options } as DataSourceOptions;
   }
 
   async open(options: Partial<DataSourceOptions> = {}): Promise<DataSource> {

@@ -7,14 +7,20 @@ import { type DynamicModule, Injectable, Logger, type OnApplicationShutdown } fr
 import { Test } from '@nestjs/testing';
 import { Queue, Worker } from 'bullmq';
 import { Locked, LockModule, LockService, type ShutdownOptions } from 'nestjs-locked';
+import { redis } from 'nestjs-locked/redis';
 import { timeoutForRounds, rounds } from '../../support/rounds.js';
+import { RedisKeyspace } from '../../support/servers/redis-keyspace.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
+import { createUniqueName } from '../../support/servers/unique-name.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { Gate } from './gate.js';
 import { boot } from './support.js';
 
 const JOBS = 491;
-const QUEUE = 'settlements';
+/** Part of the name of every queue and lock, because the server may be shared. */
+const NAME = createUniqueName();
+const QUEUE = `${NAME}-settlements`;
+const REFUNDS = `${NAME}-refunds`;
 
 @Injectable()
 class Settlement {
@@ -38,16 +44,21 @@ class SettlementWorker extends WorkerHost {
 }
 
 let server: Server;
+let keyspace: RedisKeyspace;
 beforeAll(async () => {
   server = await startServer('redis');
+  keyspace = await RedisKeyspace.create(server.url, NAME);
 }, 120_000);
-afterAll(() => server.stop());
+afterAll(async () => {
+  await keyspace.remove();
+  await server.stop();
+});
 
 describe('a BullMQ worker that shuts down while jobs are still queued', () => {
   const createModules = (): Record<'bull' | 'queue' | 'locks', DynamicModule> => ({
     bull: BullModule.forRoot({ connection: { url: server.url } }),
     queue: BullModule.registerQueue({ name: QUEUE }),
-    locks: LockModule.forRoot({ backend: server.url }),
+    locks: LockModule.forRoot({ backend: redis(keyspace.options) }),
   });
 
   it.each([
@@ -103,7 +114,7 @@ describe('a BullMQ worker that shuts down while jobs are still queued', () => {
 describe('a BullMQ worker during the wait for running calls', () => {
   let queue: Queue;
   beforeEach(() => {
-    queue = new Queue(randomUUID(), { connection: { url: server.url } });
+    queue = new Queue(`${NAME}-${randomUUID()}`, { connection: { url: server.url } });
   });
   afterEach(async () => {
     await queue.obliterate({ force: true });
@@ -132,7 +143,7 @@ describe('a BullMQ worker during the wait for running calls', () => {
       BullModule.forRoot({ connection: { url: server.url } }),
       BullModule.registerQueue({ name: queue.name }),
     ];
-    const app = await boot({ imports, providers: [Reports] }, { backend: server.url, shutdown });
+    const app = await boot({ imports, providers: [Reports] }, { backend: redis(keyspace.options), shutdown });
     const { worker } = app.get(Reports);
     return { app, events, gate, worker };
   }
@@ -185,7 +196,7 @@ describe('a BullMQ worker during the wait for running calls', () => {
 
 // Imitates a future version by taking one member away from the installed packages during the startup.
 describe('a missing member of BullMQ', () => {
-  @Processor('refunds')
+  @Processor(REFUNDS)
   class RefundWorker extends SettlementWorker {}
 
   it.each([
@@ -198,7 +209,7 @@ describe('a missing member of BullMQ', () => {
     const app = await boot({
       imports: [
         BullModule.forRoot({ connection: { url: server.url } }),
-        BullModule.registerQueue({ name: QUEUE }, { name: 'refunds' }),
+        BullModule.registerQueue({ name: QUEUE }, { name: REFUNDS }),
       ],
       providers: [Settlement, SettlementWorker, RefundWorker],
     }).finally(() => Object.defineProperty(prototype, member, descriptor));

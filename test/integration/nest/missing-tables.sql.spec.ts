@@ -14,7 +14,7 @@ import {
 import { sqliteDriver } from '../../support/clients/sqlite-engines.js';
 import { LockFile } from '../../support/fixtures/sqlite-lock-file.js';
 import { LocksModule } from '../../support/nestjs-locks/index.js';
-import { startSqlServer } from '../../support/servers/sql-server.js';
+import { startSqlDatabase } from '../../support/servers/sql-database.js';
 import { boot } from './support.js';
 
 @Injectable()
@@ -50,7 +50,7 @@ async function startDatabase(engine: 'postgres' | 'mariadb' | 'sqlite'): Promise
     const options = { type: 'better-sqlite3', driver: sqliteDriver(), database: file.path } as const;
     return { options, lockUrl: 'memory:', stop: () => file.remove() };
   }
-  const server = await startSqlServer(engine);
+  const server = await startSqlDatabase(engine);
   return { options: { type: engine, url: server.adminUrl }, lockUrl: server.adminUrl, stop: () => server.stop() };
 }
 

@@ -1,7 +1,8 @@
 import { delimiter, join } from 'node:path';
 import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
-import { PROGRAMS, RABBITMQ_SERVER } from '../servers/debian-programs.mjs';
+import { PROGRAMS } from '../servers/debian-programs.mjs';
 import { download, getDownloadFolder } from '../servers/downloads.mjs';
+import { findRabbitMqServer } from '../servers/installations.mjs';
 import { type Broker, startProgram } from './broker.js';
 
 const CONDA_FOLDER = getDownloadFolder('rabbitmq-4');
@@ -47,7 +48,7 @@ export async function startRabbitMq(source: 'debian' | 'conda-forge' = 'debian')
           // Makes the script replace itself with the Erlang VM, so that killing it stops the broker.
           RUNNING_UNDER_SYSTEMD: 'true',
         }).map(([name, value]) => `${name}=${value}`),
-        isConda ? join(CONDA_FOLDER, 'lib/rabbitmq/sbin/rabbitmq-server') : RABBITMQ_SERVER,
+        isConda ? join(CONDA_FOLDER, 'lib/rabbitmq/sbin/rabbitmq-server') : findRabbitMqServer(process.env)!,
       ],
     });
     return { url: `amqp://127.0.0.1:${server.port}`, stop: () => server.stop().then(() => portMapper.stop()) };

@@ -5,13 +5,22 @@
  * @param {readonly string[]} names Debian packages, names of requirements, or results of `toServerName()`
  */
 export function assertDeclared(names, env = process.env) {
-  const declared = env.LOCKED_DECLARED?.split(',');
-  const undeclared = declared ? names.filter((name) => !declared.includes(name)) : [];
+  const undeclared = names.filter((name) => !isDeclared([name], env));
   if (undeclared.length === 0) return;
   throw new Error(
     `This test uses ${undeclared.join(', ')}, which its project does not declare. Give the spec the tag of another ` +
       'project, as in orders.slow.spec.ts, or extend the project in test/projects.mjs.',
   );
+}
+
+/**
+ * Whether `assertDeclared()` accepts these names.
+ *
+ * @param {readonly string[]} names
+ */
+export function isDeclared(names, env = process.env) {
+  const declared = env.LOCKED_DECLARED?.split(',');
+  return !declared || names.every((name) => declared.includes(name));
 }
 
 /** Names a server that a spec only connects to. Declaring it does not allow the spec to control a local program. */

@@ -1,20 +1,19 @@
+import { findRabbitMqServer, findZookeeperClassPath } from './installations.mjs';
+
 const ARCHITECTURE = { x64: 'x86_64-linux-gnu', arm64: 'aarch64-linux-gnu' }[process.arch] ?? process.arch;
 
 export const LIBFAKETIME = `/usr/lib/${ARCHITECTURE}/faketime/libfaketime.so.1`;
 export const LIBC = `/lib/${ARCHITECTURE}/libc.so.6`;
-export const ZOOKEEPER_JAR = '/usr/share/java/zookeeper.jar';
-/** The script on the PATH switches to the system's RabbitMQ account and data. */
-export const RABBITMQ_SERVER = '/usr/lib/rabbitmq/bin/rabbitmq-server';
 
 /** Where to find each program that Debian packages. `ProgramDefinition` describes the fields. */
 export const PROGRAMS = {
   redis: { program: 'redis-server', packages: ['redis-server'] },
   postgres: { program: 'postgres', packages: ['postgresql'], folders: ['/usr/lib/postgresql/*/bin'] },
   mariadb: { program: 'mariadbd', packages: ['mariadb-server-core', 'mariadb-client-core'], folders: ['/usr/sbin'] },
-  zookeeper: { program: 'java', packages: ['zookeeper', 'default-jre-headless'], files: [ZOOKEEPER_JAR] },
+  zookeeper: { program: 'java', packages: ['zookeeper', 'default-jre-headless'], findServer: findZookeeperClassPath },
   pgbouncer: { program: 'pgbouncer', packages: ['pgbouncer'], folders: ['/usr/sbin'] },
   pgpool: { program: 'pgpool', packages: ['pgpool2'], folders: ['/usr/sbin'] },
-  rabbitmq: { program: 'epmd', packages: ['rabbitmq-server'], files: [RABBITMQ_SERVER] },
+  rabbitmq: { program: 'epmd', packages: ['rabbitmq-server'], findServer: findRabbitMqServer },
   nats: { program: 'nats-server', packages: ['nats-server'], folders: ['/usr/sbin'] },
   mosquitto: { program: 'mosquitto', packages: ['mosquitto'], folders: ['/usr/sbin'] },
   faketime: { program: 'faketime', packages: ['faketime'], files: [LIBFAKETIME] },

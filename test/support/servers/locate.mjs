@@ -7,7 +7,8 @@ import { delimiter, join } from 'node:path';
  * @param {import('./programs.js').ProgramLookup} lookup
  * @param {NodeJS.ProcessEnv} env
  */
-export function findProgram({ program, files = [], folders }, env) {
+export function findProgram({ program, files = [], findServer, folders }, env) {
+  if (findServer && !findServer(env)) return undefined;
   return files.every((file) => existsSync(file)) ? locate(program, env, folders) : undefined;
 }
 

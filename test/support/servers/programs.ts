@@ -8,7 +8,7 @@ import type { ProgramDefinition } from './server-definition.js';
 export { locate } from './locate.mjs';
 
 /** Where to find a program, and which packages provide it. */
-export type ProgramLookup = Pick<ProgramDefinition, 'program' | 'packages' | 'files' | 'folders'>;
+export type ProgramLookup = Pick<ProgramDefinition, 'program' | 'packages' | 'files' | 'findServer' | 'folders'>;
 
 /**
  * Returns the full path of a program. A test run has installed it before the specs. For the benchmarks and the fault

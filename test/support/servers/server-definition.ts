@@ -5,6 +5,8 @@ export interface ProgramDefinition {
   readonly packages: readonly string[];
   /** The full paths of files that must also exist. A program such as `java` may be installed for another purpose. */
   readonly files?: readonly string[];
+  /** Finds the server itself, if the program is only its runtime. */
+  readonly findServer?: (env: NodeJS.ProcessEnv) => string | undefined;
   /** Folders to search after the PATH. A `*` stands for a version, and the highest version is used. */
   readonly folders?: readonly string[];
   /** Variables to add to the environment, for example to fake the clock. */

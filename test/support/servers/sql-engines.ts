@@ -1,7 +1,6 @@
 import { MARIADB } from './mariadb-definition.js';
 import { POSTGRES } from './postgres-definition.js';
 import type { ServerDefinition } from './server-definition.js';
-import { DATABASE, LOCKER } from './sql-accounts.js';
 
 export type SqlEngine = 'postgres' | 'mariadb';
 
@@ -23,8 +22,8 @@ interface Engine {
   setting(name: string, value: string): string[];
   /** The setting that disables syncing to disk. */
   readonly withoutSync: Readonly<Record<string, string>>;
-  /** Statements that create the locker user, and revoke the privileges that all users have by default. */
-  readonly createLockerUser: readonly string[];
+  /** Statements that create a user, and revoke the privileges that all users have in the database by default. */
+  createUser(database: string, account: { readonly username: string; readonly password: string }): string[];
 }
 
 export const ENGINES: Readonly<Record<SqlEngine, Engine>> = {
@@ -32,19 +31,19 @@ export const ENGINES: Readonly<Record<SqlEngine, Engine>> = {
     definition: POSTGRES,
     setting: (name, value) => ['-c', `${name}=${value}`],
     withoutSync: { fsync: 'off' },
-    createLockerUser: [
-      `REVOKE ALL ON DATABASE ${DATABASE} FROM PUBLIC`,
+    createUser: (database, { username, password }) => [
+      `REVOKE ALL ON DATABASE ${database} FROM PUBLIC`,
       `REVOKE ALL ON SCHEMA public FROM PUBLIC`,
-      `CREATE ROLE ${LOCKER.username} LOGIN PASSWORD '${LOCKER.password}'`,
-      `GRANT CONNECT ON DATABASE ${DATABASE} TO ${LOCKER.username}`,
-      `GRANT USAGE ON SCHEMA public TO ${LOCKER.username}`,
+      `CREATE ROLE ${username} LOGIN PASSWORD '${password}'`,
+      `GRANT CONNECT ON DATABASE ${database} TO ${username}`,
+      `GRANT USAGE ON SCHEMA public TO ${username}`,
     ],
   },
   mariadb: {
     definition: MARIADB,
     setting: (name, value) => [`--${name}=${value}`],
     withoutSync: { 'debug-no-sync': 'on' },
-    createLockerUser: [`CREATE USER ${LOCKER.username} IDENTIFIED BY '${LOCKER.password}'`],
+    createUser: (_, { username, password }) => [`CREATE USER ${username} IDENTIFIED BY '${password}'`],
   },
 };
 

@@ -1,7 +1,7 @@
 import { DedicatedServer } from './dedicated-server.js';
 import type { PrepareContext } from './server-definition.js';
 import type { ServerProgram } from './server-program.js';
-import { ADMIN, LOCKER, sqlUrl } from './sql-accounts.js';
+import { ADMIN, DATABASE, LOCKER, sqlUrl } from './sql-accounts.js';
 import { ENGINES, createSqlDefinition, type SqlEngine, type SqlOptions } from './sql-engines.js';
 import { stopOnFailure } from './start-together.js';
 import { withSql, type Query } from '../clients/with-sql.js';
@@ -61,7 +61,7 @@ export class SqlServer extends DedicatedServer {
 
   async #createLockerUser(): Promise<void> {
     await this.administer(async (query) => {
-      for (const statement of ENGINES[this.engine].createLockerUser) await query(statement);
+      for (const statement of ENGINES[this.engine].createUser(DATABASE, LOCKER)) await query(statement);
     });
   }
 

@@ -5,7 +5,7 @@ import { ServerProgram } from './server-program.js';
 import { startService } from './server-compose.js';
 import { locate, findOrInstall } from './programs.js';
 
-/** A server dedicated to one spec, or an external one named by an environment variable. */
+/** A temporary server, or one that an environment variable names. Others may use it, so never flush or reconfigure it. */
 export interface Server {
   readonly url: string;
   /** Stops the server and removes its data. Does nothing for an external server. */
@@ -17,9 +17,12 @@ export interface Server {
  * free loopback port, from a local program or else with Docker Compose.
  * @throws Error that names what to install if none of these works, because a test must fail rather than be skipped
  */
-export async function startServer(name: ServerName, env: NodeJS.ProcessEnv = process.env): Promise<Server> {
+export async function startServer(
+  name: ServerName,
+  env: NodeJS.ProcessEnv = process.env,
+  definition: ServerDefinition = SERVER_DEFINITIONS[name],
+): Promise<Server> {
   assertDeclared([toServerName(name)], env);
-  const definition: ServerDefinition = SERVER_DEFINITIONS[name];
   const externalUrl = env[definition.variable];
   if (externalUrl) return { url: externalUrl, stop: () => Promise.resolve() };
 

@@ -1,7 +1,8 @@
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { pollUntil } from '../timing/poll-until.js';
-import { PROGRAMS, ZOOKEEPER_JAR } from './debian-programs.mjs';
+import { PROGRAMS } from './debian-programs.mjs';
+import { findZookeeperClassPath } from './installations.mjs';
 import { JAVA_OPTIONS } from './java-options.js';
 import type { PrepareContext, ServerDefinition } from './server-definition.js';
 
@@ -28,7 +29,8 @@ export function createZookeeperDefinition(config: ZookeeperConfig = {}, member?:
       // By default, election notifications are resent after up to a minute, so one lost message could stall an election
       // that long.
       '-Dzookeeper.fastleader.maxNotificationInterval=500',
-      ...['-Dzookeeper.preAllocSize=1024', '-Dznode.container.checkIntervalMs=1000', '-cp', ZOOKEEPER_JAR],
+      ...['-Dzookeeper.preAllocSize=1024', '-Dznode.container.checkIntervalMs=1000'],
+      ...['-cp', findZookeeperClassPath(process.env)!],
       ...['org.apache.zookeeper.server.quorum.QuorumPeerMain', join(folder, CONFIG)],
     ],
     started: async (_, port) => {

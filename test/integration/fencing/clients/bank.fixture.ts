@@ -5,7 +5,7 @@ import { type Query, withSql } from '../../../support/clients/with-sql.js';
 import { runNode } from '../../../support/processes/run-node.js';
 import { IS_FULL_RUN } from '../../../support/rounds.js';
 import { startMysql } from '../../../support/servers/mysql-server.js';
-import { startSqlServer } from '../../../support/servers/sql-server.js';
+import { startSqlDatabase } from '../../../support/servers/sql-database.js';
 import { CLIENT_NAMES } from './open-client.mjs';
 
 type Engine = 'postgres' | 'mariadb' | 'mysql';
@@ -67,7 +67,7 @@ export async function allowRequireOfNest(): Promise<void> {
   }
 }
 
-/** Starts a server with the tables of `useBank()`, all empty. */
+/** Starts a database with the tables of `useBank()`, all empty. */
 export async function startBank(engine: Engine, otherTables: Readonly<Record<string, string>>) {
   const tables = {
     nestjs_locked_fences: fenceTableDdl(engine),
@@ -81,7 +81,7 @@ export async function startBank(engine: Engine, otherTables: Readonly<Record<str
     for (const ddl of Object.values(tables)) await withSql(server.url, (query) => query(ddl));
     return { url: server.url, adminUrl: server.url, stop: () => server.stop() };
   }
-  const server = await startSqlServer(engine);
+  const server = await startSqlDatabase(engine);
   for (const [table, ddl] of Object.entries(tables)) await server.createTable(ddl, table);
   return { url: server.url.replace('mariadb:', 'mysql:'), adminUrl: server.adminUrl, stop: () => server.stop() };
 }

@@ -33,12 +33,23 @@ export async function readPooledSettings(session: Session): Promise<unknown> {
   return settings;
 }
 
-export async function untilBlocked({ engine, query }: SqlDatabase): Promise<void> {
-  const sql =
-    engine === 'postgres'
-      ? 'SELECT count(*) AS "Value" FROM pg_locks WHERE NOT granted'
-      : "SHOW GLOBAL STATUS LIKE 'Innodb_row_lock_current_waits'";
-  await pollUntil('a transaction waits for a row', async () => Number((await query(sql))[0]?.['Value']) > 0);
+/** Ignores the lock waits in other databases of the server. */
+async function isBlocked({ engine, url, query }: SqlDatabase): Promise<boolean> {
+  if (engine === 'postgres') {
+    const waits = await query(
+      'SELECT 1 FROM pg_locks WHERE NOT granted AND pg_backend_pid() = ANY(pg_blocking_pids(pid))',
+    );
+    return waits.length > 0;
+  }
+  // InnoDB does not refresh its tables in information_schema while they are polled.
+  const [report] = await query('SHOW ENGINE INNODB STATUS');
+  const waits = String(report?.['Status']).matchAll(/TRX HAS BEEN WAITING .*\n.* of table `(\w+)`/g);
+  return [...waits].some(([, name]) => `/${name}` === new URL(url).pathname);
+}
+
+/** Resolves when a transaction waits for a row that `database.query` has locked. */
+export async function untilBlocked(database: SqlDatabase): Promise<void> {
+  await pollUntil('a transaction waits for a row', () => isBlocked(database));
 }
 
 /**

@@ -92,7 +92,7 @@ describe.each(FIXTURE_ENGINES)('fencedUpdate on %s', (engine) => {
       expect(BigInt(fence!)).toBe(leases.of(key).token);
     });
     // All engines share the call site, which is reported once.
-    const expected = expect.stringMatching(/^NESTJS_LOCKED_FENCING .*holds several.*fenced-update\.spec\.ts/);
+    const expected = expect.stringMatching(/^NESTJS_LOCKED_FENCING .*holds several.*fenced-update\.sql\.spec\.ts/);
     expect(warnings).toEqual(engine === FIXTURE_ENGINES[0] ? [expected] : []);
   });
 

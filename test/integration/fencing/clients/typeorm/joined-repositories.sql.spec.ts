@@ -87,7 +87,7 @@ describe.each(FIXTURE_ENGINES)("TypeORM's repositories in a fenced transaction o
 
   beforeAll(async () => {
     fixture = await FencingFixture.start(engine);
-    dataSource = await fixture.open({ entities, ...(fixture.server && { poolSize: 2 }) });
+    dataSource = await fixture.open({ entities, ...(fixture.database && { poolSize: 2 }) });
     stocks = dataSource.getRepository(Stock);
   }, 120_000);
   beforeEach(async () => {

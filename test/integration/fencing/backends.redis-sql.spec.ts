@@ -7,27 +7,31 @@ import { redis } from '../../../lib/backends/redis/index.js';
 import { fencedTransaction, sqlite } from '../../../lib/backends/typeorm/index.js';
 import { Locker, LockUsageError, StaleTokenError } from '../../../lib/core/index.js';
 import { type FenceExecutor, guard, parseFencingToken, resetFence } from '../../../lib/fencing/index.js';
-import { startRedis, type RedisServer } from '../../support/servers/redis-server.js';
+import { RedisKeyspace } from '../../support/servers/redis-keyspace.js';
+import { type Server, startServer } from '../../support/servers/start-server.js';
 import { FencingFixture, sell, readSold, createStock, FIXTURE_ENGINES } from './fencing.fixture.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
 
 describe('fencing with leases from different backends', () => {
-  let server: RedisServer;
+  let server: Server;
+  let keyspace: RedisKeyspace;
   let folder: string;
   let lockers: Readonly<Record<'memory' | 'sqlite' | 'redis', Locker>>;
 
   beforeAll(async () => {
-    server = await startRedis();
+    server = await startServer('redis');
+    keyspace = await RedisKeyspace.create(server.url);
     folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-backends-'));
     lockers = {
       memory: new Locker(memory({ singleProcess: true })),
       sqlite: new Locker(sqlite({ file: join(folder, 'locks.db') })),
-      redis: new Locker(redis({ url: server.url })),
+      redis: new Locker(redis(keyspace.options)),
     };
   }, 120_000);
 
   afterAll(async () => {
     for (const locker of Object.values(lockers)) await locker.close();
+    await keyspace.remove();
     await server.stop();
     await rm(folder, { recursive: true });
   });
