@@ -8,7 +8,7 @@ const setsWorkers = (arg) => /^(-w|-i|--maxWorkers|--runInBand)\b/.test(arg);
 const usageError = (message) => new ScriptError(`${message}\n${USAGE}`, 2);
 
 /** Returns the value of an option, and the other arguments. */
-export function takeOption(args, name) {
+function takeOption(args, name) {
   const split = args.flatMap((arg) => (arg.startsWith(`${name}=`) ? [name, arg.slice(name.length + 1)] : arg));
   const at = split.indexOf(name);
   if (at !== split.lastIndexOf(name)) throw usageError(`${name} may be given only once.`);
