@@ -37,6 +37,7 @@ import {
 } from 'nestjs-locked';
 import { LOCKERS } from '../../../lib/nest/service/open-lockers.js';
 import type { Lockers } from '../../../lib/nest/service/lock.service.js';
+import { IS_NESTJS_11 } from '../../support/nestjs-version.js';
 import { Gate } from './gate.js';
 import { nextRefusal } from './refusal.js';
 
@@ -306,29 +307,39 @@ describe('locks over HTTP', () => {
     await get('/retry/5').expect(200, 'order:5');
   });
 
-  it.each(['rows', 'locked-rows'])(
-    'keeps the lock while a generator is being read or is still running: %s',
-    async (path) => {
-      const read = get(`/orders/${path}/6`).then(({ text }) => text);
-      await gate.entered;
-      expect(await isFree('order:6')).toBe(false);
-      gate.open();
-      expect(await read).toContain('6');
-      await waitUntilFree('order:6');
+  if (IS_NESTJS_11) {
+    it.each(['rows', 'locked-rows'])(
+      'releases the lock of a generator, which NestJS 11 never reads: %s',
+      async (path) => {
+        await get(`/orders/${path}/6`).expect(200, {});
+        await waitUntilFree('order:6');
+      },
+    );
+  } else {
+    it.each(['rows', 'locked-rows'])(
+      'keeps the lock while a generator is being read or is still running: %s',
+      async (path) => {
+        const read = get(`/orders/${path}/6`).then(({ text }) => text);
+        await gate.entered;
+        expect(await isFree('order:6')).toBe(false);
+        gate.open();
+        expect(await read).toContain('6');
+        await waitUntilFree('order:6');
 
-      gate = new Gate();
-      const client = openRequest(`/orders/${path}/6`);
-      await gate.entered;
-      const closed = new Promise((resolve) => client.once('close', resolve));
-      client.destroy();
-      await closed;
-      // After this round trip, the server has seen the disconnect too.
-      await get('/orders/try/2').expect(200);
-      expect(await isFree('order:6')).toBe(false);
-      gate.open();
-      await waitUntilFree('order:6');
-    },
-  );
+        gate = new Gate();
+        const client = openRequest(`/orders/${path}/6`);
+        await gate.entered;
+        const closed = new Promise((resolve) => client.once('close', resolve));
+        client.destroy();
+        await closed;
+        // After this round trip, the server has seen the disconnect too.
+        await get('/orders/try/2').expect(200);
+        expect(await isFree('order:6')).toBe(false);
+        gate.open();
+        await waitUntilFree('order:6');
+      },
+    );
+  }
 
   it('lets an interceptor wait for its own lock after the response has ended', async () => {
     const lease = await locks.acquire('audit');
@@ -363,8 +374,9 @@ describe('locks over HTTP', () => {
     const [response] = (await once(openRequest('/orders/partial/6'), 'response')) as [http.IncomingMessage];
     const [body] = (await once(response, 'data')) as [Buffer];
     expect(String(body)).toBe('part');
-    // NestJS aborts the response, so that the client does not mistake it for a complete one.
-    await expect(text(response)).rejects.toThrow('aborted');
+    // NestJS 12 aborts the response, so that the client does not mistake it for a complete one. NestJS 11 ends it.
+    if (IS_NESTJS_11) expect(await text(response)).toBe('');
+    else await expect(text(response)).rejects.toThrow('aborted');
     expect(log.mock.calls).toEqual([[expect.objectContaining({ code: 'LOCK_LOST' })]]);
     log.mockRestore();
   });
