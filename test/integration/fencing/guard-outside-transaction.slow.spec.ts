@@ -89,7 +89,7 @@ describe.each(ENGINES)('guard() on %s', (engine) => {
 
     it('warns once per call site if the connection has no transaction, and still checks the token', async () => {
       for (let i = 0; i < 2; i++) await check(client.onConnection);
-      expect(warnings).toEqual([expect.stringMatching(/outside a transaction.*outside-transaction\.spec\.ts/)]);
+      expect(warnings).toEqual([expect.stringMatching(/outside a transaction.*outside-transaction\.slow\.spec\.ts/)]);
       await guard(token(5n), client.onConnection, options);
       expect(warnings).toHaveLength(2);
       await expect(guard(token(4n), client.onConnection, options)).rejects.toMatchObject({ code: 'LOCK_STALE_TOKEN' });

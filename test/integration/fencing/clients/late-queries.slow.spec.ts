@@ -118,7 +118,7 @@ describe.each(ENGINES)('a query that is not awaited, on %s', (engine) => {
         });
         expect([rowCount, await bank.balances()]).toEqual([1, [5, 100, 100]]);
         expect(warnings).toEqual([
-          expect.stringMatching(/^NESTJS_LOCKED_FENCING A query ran after.*late-queries\.spec/),
+          expect.stringMatching(/^NESTJS_LOCKED_FENCING A query ran after.*late-queries\.slow\.spec/),
         ]);
       });
 
