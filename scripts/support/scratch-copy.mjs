@@ -2,13 +2,14 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { installCheckTools } from './check-tools.mjs';
-import { compile } from './compiler.mjs';
 import { capture, run } from './run.mjs';
 import { ROOT, ScriptError } from './script.mjs';
 import { copyWorkingTree } from './working-tree.mjs';
 
 /** A mutant may cause an endless synchronous loop, which Jest's own timeout cannot interrupt. */
 const TIMEOUT_MS = 120_000;
+/** Version 6, because version 7 reports an unexpected error in test/package/types/locked.types.ts. */
+const TSC = join(ROOT, 'node_modules/typescript/bin/tsc');
 
 /** A temporary copy of the working tree, without ignored files, to which mutants are applied. */
 export class ScratchCopy {
@@ -49,7 +50,7 @@ export class ScratchCopy {
           () => undefined,
         );
       }
-      await compile(['-p', 'tsconfig.json'], { cwd: this.#root }).catch((error) => {
+      await capture(process.execPath, [TSC, '-p', 'tsconfig.json'], { cwd: this.#root }).catch((error) => {
         throw new ScriptError(`${applied.join('\n')}\ndo not compile together:\n${error.message}`);
       });
       for (const patch of applied.toReversed()) await this.#apply('-R', patch);
