@@ -5,6 +5,8 @@ import { isSharded, sayHello } from './server-hello.js';
 
 const TTL_INDEX = { purgeAt: 1 };
 const BAD_VALUE = 2;
+/** A write concern that no client has as its default. It is never sent. */
+const PROBE_WRITE_CONCERN = { w: 49 };
 
 /**
  * Creates the collection with its TTL index, and tests everything that locks depend on. The tests try the operations
@@ -14,6 +16,7 @@ const BAD_VALUE = 2;
  * @throws LockBackendError if the collection or the server is unsuitable. Driver errors are rethrown unchanged
  */
 export async function runStartupChecks(collection: LockCollection): Promise<void> {
+  warnIfDriverDropsWriteConcern(collection);
   // The index comes first: on a collection that has documents, MongoDB waits for all members to build it.
   const indexError = await createTtlIndex(collection);
   await checkUpdate(collection);
@@ -24,6 +27,20 @@ export async function runStartupChecks(collection: LockCollection): Promise<void
     `The MongoDB collection '${collection.namespace}' has no TTL index, and the backend could not create it. Locks work, but the documents of idle keys are never deleted. ` +
       `Grant the createIndex action, or run: db.getCollection('${collection.collectionName}').createIndex({ purgeAt: 1 }, { expireAfterSeconds: 0 })`,
     indexError.message,
+  );
+}
+
+/**
+ * Drivers 6.11.0 to 6.13.0 discard every write concern if the client has `timeoutMS`. This tests the client itself,
+ * because Mongoose may bring its own copy of the driver.
+ */
+function warnIfDriverDropsWriteConcern({ db, collectionName }: LockCollection): void {
+  const probe = db.collection(collectionName, { writeConcern: PROBE_WRITE_CONCERN });
+  const { timeoutMS } = probe as { readonly timeoutMS?: number };
+  if (timeoutMS === undefined || probe.writeConcern?.w === PROBE_WRITE_CONCERN.w) return;
+  warn(
+    'mongodb-driver-version',
+    'The MongoDB driver discards the write concern of locks, as versions 6.11.0 to 6.13.0 do if `timeoutMS` is set. A crash or a failover can then give a key two holders. Upgrade `mongodb` to 6.13.1 or later, including the copy that Mongoose uses, or remove `timeoutMS`.',
   );
 }
 
