@@ -96,6 +96,14 @@ export function openZookeeper(
         'because the client has no TLS support. Connect through a private network or a tunnel.',
     );
   }
+  if (chroot.includes(',')) {
+    onWarning(
+      'zookeeper-hosts-in-chroot',
+      'The chroot of the ZooKeeper URL contains a comma, so it probably includes hosts. They are never contacted, and ' +
+        'processes that list the hosts in another order can hold the same lock at the same time. Write the chroot ' +
+        'once, after the last host: zookeeper://a,b/shop. That moves the locks, so stop the old processes first.',
+    );
+  }
   const names = RECIPES[parseRecipe(options)];
   const rootPath = joinPaths(chroot, validatePath('root', parseString('root', root)));
   const settings = {

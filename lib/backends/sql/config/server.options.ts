@@ -10,6 +10,7 @@ import { PostgresDialect } from '../postgres/postgres.dialect.js';
 import type { PgPool } from '../postgres/postgres.pool.js';
 import type { OpenPool } from '../pool/server.js';
 import { adoptFindings } from '../../../core/diagnostics/strict-mode.js';
+import { assertNoHostList } from './single-host.js';
 
 /** `mysql` includes MariaDB. */
 export type ServerEngine = 'postgres' | 'mysql';
@@ -84,6 +85,7 @@ export function createServerDialect(server: Server, options: ServerOwnOptions): 
 function parseListen(listen: unknown): string | boolean {
   if (typeof listen === 'boolean') return listen;
   const url = String(listen).trim();
+  if (!URL.canParse(url)) assertNoHostList('listen', url);
   if (!/^postgres(ql)?:\/\//i.test(url) || !URL.canParse(url)) {
     throw new LockOptionsError(
       'listen',

@@ -2,6 +2,7 @@ import { LockOptionsError } from '../../../core/contract/errors.js';
 import { warnIfCredentialsAreAmbiguous, decodeUrlPart } from '../../../core/backend/url-parts.js';
 import type { DriverOptions } from '../pool/server.js';
 import { SERVER_SETTINGS, type ServerEngine, type ServerOwnOptions } from './server.options.js';
+import { assertNoHostList, assertSingleHost } from './single-host.js';
 import { TLS_PARAMETERS, parseTlsOptions } from './url.tls.js';
 import { assertKnownParameters } from './url.parameters.js';
 
@@ -59,12 +60,14 @@ export function parseServerUrl(given: string): ParsedServerUrl | undefined {
   const engine = Object.hasOwn(SCHEMES, scheme) ? SCHEMES[scheme] : undefined;
   if (engine === undefined) return undefined;
   const url = tryParseUrl(text);
+  if (!url) assertNoHostList('url', text);
   if (!url || url.hash !== '' || url.pathname.includes('/', 1)) throw createInvalidUrlError(text);
   const database = decodeUrlPart(url.pathname.slice(1));
   if (database === '' || database.includes('/')) throw createInvalidUrlError(text);
   warnIfCredentialsAreAmbiguous(text);
+  // A list of hosts usually comes with a parameter such as `target_session_attrs`, whose error would hide the cause.
+  const address = parseAddress(url, Object.fromEntries(url.searchParams));
   const query = parseQuery(url, PARAMETERS[engine]);
-  const address = parseAddress(url, query);
   const ssl = parseTlsOptions(engine, address.host ?? '', query);
   const driverOptions = {
     ...address,
@@ -96,6 +99,7 @@ function parseAddress(url: URL, query: Readonly<Record<string, string>>): Addres
   const urlHost = url.hostname === PLACEHOLDER_HOST ? '' : decodeUrlPart(url.hostname).replace(/^\[|\]$/g, '');
   const host = query['host'] ?? urlHost;
   if (host === '') throw new LockOptionsError('url', `has no host. Expected one of: ${URL_FORMS}.`);
+  assertSingleHost('url', host);
   const port = query['port'] ?? url.port;
   if (!/^\d{0,5}$/.test(port) || Number(port) > 65_535)
     throw new LockOptionsError('port', 'must be a port number, at most 65535.');
