@@ -4,8 +4,8 @@ import { assertKnownOptions, parseBoolean, parseInteger } from '../../core/contr
 import { type ConfiguredDuration, parseDuration } from '../../core/contract/duration.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { RedisBackend } from './redis.backend.js';
-import { warnAboutKeyPrefix } from './client/node-redis.client.js';
 import { getTargetAddress } from './client/target.address.js';
+import { warnAboutTarget } from './client/target.warnings.js';
 import type { Ioredis } from './client/redis.connections.js';
 import { type RedisTarget, createClientSource, TARGET_OPTIONS } from './client/redis.target.js';
 import { parseSharedOptions, SHARED_OPTIONS, type SharedOptions } from './client/shared.options.js';
@@ -63,7 +63,7 @@ export function openRedis(options: RedisLockOptions, ioredis: Ioredis): LockBack
       'is not supported on Redis Cluster, where WAIT cannot be routed to the master of a key. Remove the option.',
     );
   const shared = parseSharedOptions(options);
-  warnAboutKeyPrefix(options, shared.onWarning);
+  warnAboutTarget(options, shared.onWarning);
   const backend = new RedisBackend({
     ...shared,
     source,

@@ -1,7 +1,11 @@
 import { execFile } from 'node:child_process';
+import { once } from 'node:events';
 import { chmod, chown, mkdtemp, readFile, rm } from 'node:fs/promises';
+import { type AddressInfo, connect as connectTcp } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { pipeline } from 'node:stream';
+import { createServer } from 'node:tls';
 import { promisify } from 'node:util';
 import { redis } from '../../../lib/backends/redis/index.js';
 import { lockTableDdl, typeorm } from '../../../lib/backends/typeorm/index.js';
@@ -12,6 +16,7 @@ import { SqlFixture } from '../../support/fixtures/sql.fixture.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { RedisCluster } from '../../support/servers/redis-cluster.js';
 import { startRedis, LOCKER as REDIS_USER } from '../../support/servers/redis-server.js';
+import { SentinelServer } from '../../support/servers/sentinel-server.js';
 import { runNode } from '../../support/processes/run-node.js';
 import { LOCKER, DATABASE } from '../../support/servers/sql-accounts.js';
 import { type SqlServer, startMariadb, startPostgres } from '../../support/servers/sql-server.js';
@@ -117,6 +122,53 @@ describe('TLS certificates are verified unless the user opts out', () => {
     }
   }, 120_000);
 
+  describe('Redis behind an endpoint that ends TLS', () => {
+    const credentials = `${REDIS_USER.username}:${REDIS_USER.password}`;
+    const cleanups: (() => unknown)[] = [];
+    afterEach(async () => {
+      for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
+    });
+
+    /** Forwards connections to a local port. With `requiredName`, it closes those that send another server name. */
+    async function startEndpoint(targetPort: number, requiredName?: string): Promise<number> {
+      const { key, crt } = certificates.localhost;
+      const endpoint = createServer({ key: await readFile(key), cert: await readFile(crt) }, (socket) => {
+        if (requiredName !== undefined && socket.servername !== requiredName) socket.destroy();
+        else pipeline(socket, connectTcp(targetPort, '127.0.0.1'), socket, () => socket.destroy());
+      });
+      await once(endpoint.listen(0, '127.0.0.1'), 'listening');
+      cleanups.push(() => endpoint.close());
+      return (endpoint.address() as AddressInfo).port;
+    }
+
+    it('sends the host name, by which the endpoint routes', async () => {
+      const server = await startRedis();
+      cleanups.push(() => server.stop());
+      const port = await startEndpoint(server.port, 'localhost');
+      const url = `rediss://${credentials}@localhost:${port}`;
+      expect(await tryLock(redis({ connection: { host: 'localhost', port, ...REDIS_USER, tls: { ca } } }))).toBe(
+        'done',
+      );
+      expect(await tryLock(redis({ url, connection: { tls: { ca } } }))).toBe('done');
+      expect(await tryLock(redis({ url, connection: { tls: { ca: wrongCa } } }))).toMatchObject(BACKEND_ERROR);
+    }, 120_000);
+
+    it("takes a Sentinel's certificate authority and password from the `connection` next to the URL", async () => {
+      const sentinelPassword = 'password-of-sentinel';
+      const [server, sentinel] = await Promise.all([
+        startRedis(),
+        SentinelServer.start({ password: sentinelPassword }),
+      ]);
+      cleanups.push(() => Promise.all([sentinel.stop(), server.stop()]));
+      await sentinel.watch('locks', server, 60_000);
+      const url = `rediss+sentinel://${credentials}@localhost:${await startEndpoint(sentinel.port)}/locks`;
+      const natMap = {
+        [`${server.host}:${server.port}`]: { host: 'localhost', port: await startEndpoint(server.port) },
+      };
+      expect(await tryLock(redis({ url, connection: { tls: { ca }, sentinelPassword, natMap } }))).toBe('done');
+    }, 120_000);
+  });
+
   it.each(['hostname', 'ip'] as const)(
     'verifies a Redis cluster that announces its %s against the host of the URL',
     async (endpointType) => {
@@ -140,6 +192,7 @@ describe('TLS certificates are verified unless the user opts out', () => {
           runNode(['--input-type=module', '-e', lockOnce, url], { env: { ...process.env, ...env } });
         expect(await run({ NODE_EXTRA_CA_CERTS: certificates.ca })).toEqual({ code: 0, output: '' });
         expect(await run({ NODE_EXTRA_CA_CERTS: certificates.wrongCa })).toMatchObject({ code: 1 });
+        expect(await tryLock(redis({ url, connection: { tls: { ca } } }))).toBe('done');
       } finally {
         await cluster.stop();
       }

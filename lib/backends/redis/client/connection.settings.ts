@@ -6,36 +6,53 @@ import { exponentialDelay } from '../../../core/util/retry.js';
  * ioredis options for the connections that the backend opens. While the server is unavailable, commands fail instead of
  * staying queued, because a lock that is granted long after the request is useless.
  */
-export const CONNECTION_SETTINGS: RedisOptions = {
+const CONNECTION_SETTINGS: RedisOptions = {
   keepAlive: 10_000,
   maxRetriesPerRequest: 2,
   autoResubscribe: false,
   retryStrategy: reconnectDelayMs,
   // Limits how long a socket that is already dead can keep the process from exiting.
   disconnectTimeout: 100,
-  // READONLY means that the master was demoted to a replica. Returning 2 reconnects and resends the command.
-  reconnectOnError: (error) => (error.message.startsWith('READONLY') ? 2 : false),
   // Returning null fails the pending commands and ends the client. RedisConnections then connects it again.
   sentinelRetryStrategy: (attempt) => (attempt < 3 ? reconnectDelayMs(attempt) : null),
 };
 
-/** The socket timeout closes an unresponsive connection, which would otherwise go unnoticed. */
-export function getTimeoutSettings(timeoutMs: number): RedisOptions {
-  return { connectTimeout: timeoutMs, socketTimeout: timeoutMs };
-}
+/** The results of `reconnectOnError` that make ioredis reconnect. */
+const RECONNECT = { andReject: 1, andResend: 2 } as const;
 
-/** Returns the ioredis options for a single server or Sentinel. The user's options override the defaults. */
+/** Returns the ioredis options of a connection. The user's options override the defaults. */
 export function getClientOptions(options: RedisOptions, timeoutMs: number): RedisOptions {
   // ioredis asks one Sentinel at a time, and by default waits for ever. This leaves half of the time for the next one.
   const sentinelTimeoutMs = (TIMEOUT_SHARES.redisConnect * timeoutMs) / 2;
   return {
     ...CONNECTION_SETTINGS,
-    ...getTimeoutSettings(timeoutMs),
+    connectTimeout: timeoutMs,
+    // Closes an unresponsive connection, which would otherwise go unnoticed.
+    socketTimeout: timeoutMs,
+    reconnectOnError: reconnectIfReadOnly((TIMEOUT_SHARES.redisReply * timeoutMs) / 2),
     ...options,
     sentinelCommandTimeout: options.sentinelCommandTimeout ?? sentinelTimeoutMs,
     // The detector reacts too late to protect locks. On ioredis 5, it crashes the process if a Sentinel hangs or
     // rejects the password.
     failoverDetector: false,
+  };
+}
+
+/**
+ * READONLY means that the server is a replica. After a failover, its address soon leads to the new master, so the
+ * command is resent on a new connection. That ends after `resendPeriodMs`, so that the caller gets the server's error
+ * instead of a timeout.
+ */
+function reconnectIfReadOnly(resendPeriodMs: number): NonNullable<RedisOptions['reconnectOnError']> {
+  // Every error for one command has the same array of arguments.
+  const deadlines = new WeakMap<object, number>();
+  return (error: Error & { readonly command?: { readonly args: object } }) => {
+    if (!error.message.startsWith('READONLY')) return false;
+    if (!error.command) return RECONNECT.andReject;
+    const now = performance.now();
+    const deadline = deadlines.get(error.command.args) ?? now + resendPeriodMs;
+    deadlines.set(error.command.args, deadline);
+    return now < deadline ? RECONNECT.andResend : RECONNECT.andReject;
   };
 }
 

@@ -68,7 +68,12 @@ const KNOWN_ERRORS: readonly (readonly [RegExp, string])[] = [
     'The Redis keys of this lock are in different hash slots. Use `keyOf` to give each lock name one {tag}.',
   ],
   [
-    /^(NOREPLICAS|READONLY|MASTERDOWN)/,
+    /^READONLY/,
+    'Redis rejects writes because this server is a read-only replica. Use the address of the master, or wait for the ' +
+      'failover to end. Your own ioredis `client` needs `reconnectOnError` to leave a demoted master.',
+  ],
+  [
+    /^(NOREPLICAS|MASTERDOWN)/,
     'Redis currently rejects writes. A failover is in progress, or too few replicas are connected.',
   ],
   [/^LOADING/, 'Redis is still loading its data. Try again shortly.'],

@@ -6,10 +6,11 @@ import { applyWorkarounds } from './ioredis.workarounds.js';
 import { isNodeRedis, type NodeRedis, NodeRedisClient } from './node-redis.client.js';
 import type { ClientSource, Ioredis } from './redis.connections.js';
 import { parseRedisUrl } from './redis.url.js';
+import { withServerName } from './server-name.js';
 
 export const TARGET_OPTIONS = ['url', 'connection', 'client'];
 
-/** How to connect to Redis. Set exactly one of `url`, `connection` and `client`. */
+/** How to connect to Redis. Set `url`, `connection` or both, or set `client`. */
 export type RedisTarget =
   | {
       /**
@@ -19,7 +20,16 @@ export type RedisTarget =
       readonly url: string;
     }
   | {
-      /** ioredis options, for settings that a URL cannot express, such as TLS certificates or a Sentinel password. */
+      /** The address, in any of the forms of a `url` without `connection`. */
+      readonly url: string;
+      /**
+       * ioredis options that a URL cannot express, such as TLS certificates or a Sentinel password. They must not
+       * include an address: `host`, `port`, `path`, `db`, `sentinels` or `name`. Credentials in the URL take precedence.
+       */
+      readonly connection: RedisOptions;
+    }
+  | {
+      /** ioredis options, including the address: `host` and `port`, `path`, or `sentinels` and `name`. */
       readonly connection: RedisOptions;
     }
   | {
@@ -34,6 +44,9 @@ export type RedisTarget =
 /** The backend relies on `socketTimeout` to close unresponsive connections, which requires this ioredis version. */
 const REQUIRED_IOREDIS = { minimum: '5.4.2' };
 
+/** The options that select a server or a database, in ioredis, BullMQ and node-redis. */
+const ADDRESS_OPTIONS = ['host', 'port', 'path', 'db', 'sentinels', 'name', 'Connector', 'url', 'socket', 'database'];
+
 /**
  * Validates the connection options. Does not connect.
  *
@@ -47,8 +60,12 @@ export function createClientSource(options: RedisTarget, ioredis: Ioredis): Clie
     readonly connection?: RedisOptions;
     readonly client?: Redis | Cluster | NodeRedis;
   };
-  if ([url, connection, client].filter((target) => target !== undefined).length !== 1) {
-    throw new LockOptionsError('url', 'or `connection` or `client` is required. Set exactly one of them.');
+  const opensConnections = url !== undefined || connection !== undefined;
+  if (opensConnections === (client !== undefined)) {
+    throw new LockOptionsError(
+      'url',
+      'or `connection` or `client` is required. Set exactly one of them, or `url` with `connection`.',
+    );
   }
   if (client !== undefined) {
     if (isNodeRedis(client)) {
@@ -66,15 +83,35 @@ export function createClientSource(options: RedisTarget, ioredis: Ioredis): Clie
       create: (timeoutMs) => applyWorkarounds(duplicateClient(client, timeoutMs)),
     };
   }
-  if (connection !== undefined) {
-    const settings = { ...connection };
+  if (url === undefined) {
+    const settings = withServerName({ ...connection });
     return {
       isCluster: false,
       create: (timeoutMs) => applyWorkarounds(new ioredis.Redis(getClientOptions(settings, timeoutMs))),
     };
   }
   if (typeof url !== 'string') throw new LockOptionsError('url', 'must be a string, such as redis://localhost:6379.');
-  return parseRedisUrl(url, ioredis);
+  return parseRedisUrl(url, ioredis, parseUrlSettings(connection));
+}
+
+/**
+ * Validates the `connection` that accompanies a URL, and returns the options that are set.
+ *
+ * @throws LockOptionsError if it is not an object of options, or has an address of its own
+ */
+function parseUrlSettings(connection: unknown = {}): RedisOptions {
+  const isOptions = Object.prototype.toString.call(connection) === '[object Object]';
+  if (!isOptions || 'duplicate' in (connection as object))
+    throw new LockOptionsError('connection', 'must be an object of ioredis options, such as { tls: { ca } }.');
+  const entries = Object.entries(connection as object).filter(([, value]) => value !== undefined);
+  const [secondAddress] = entries.find(([name]) => ADDRESS_OPTIONS.includes(name)) ?? [];
+  if (secondAddress !== undefined) {
+    throw new LockOptionsError(
+      'connection',
+      `has \`${secondAddress}\`, but \`url\` is set too. Put the whole address in \`url\`, including the database.`,
+    );
+  }
+  return Object.fromEntries(entries);
 }
 
 /**

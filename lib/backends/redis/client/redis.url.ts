@@ -2,9 +2,10 @@ import type { RedisOptions } from 'ioredis';
 import { LockOptionsError } from '../../../core/contract/errors.js';
 import { warnIfCredentialsAreAmbiguous, decodeUrlPart, parseHostAndPort } from '../../../core/backend/url-parts.js';
 import { getClusterTls } from './cluster.tls.js';
-import { CLUSTER_SETTINGS, CONNECTION_SETTINGS, getClientOptions, getTimeoutSettings } from './connection.settings.js';
+import { CLUSTER_SETTINGS, getClientOptions } from './connection.settings.js';
 import { applyWorkarounds } from './ioredis.workarounds.js';
 import type { ClientSource, Ioredis } from './redis.connections.js';
+import { toTlsOptions, withServerName } from './server-name.js';
 
 const URL_PATTERN =
   /^(?<scheme>rediss?(?<kind>\+sentinel|\+cluster)?):\/\/(?:(?<user>[^:@/]*)(?::(?<password>[^@/]*))?@)?(?<hosts>[^/?#@]*)(?:\/(?<path>[^?#]*))?(?:\?(?<query>[^#]*))?$/i;
@@ -22,10 +23,11 @@ const URL_FORMATS =
 /**
  * Parses a Redis URL. Does not connect.
  *
+ * @param connection further ioredis options, without an address. As in ioredis, the URL takes precedence.
  * @throws LockOptionsError if the URL is invalid. The message never contains any part of the URL, which may include a
  * password.
  */
-export function parseRedisUrl(text: string, { Redis, Cluster }: Ioredis): ClientSource {
+export function parseRedisUrl(text: string, { Redis, Cluster }: Ioredis, connection: RedisOptions = {}): ClientSource {
   const url = text.trim();
   warnIfCredentialsAreAmbiguous(url);
   const { scheme = '', kind, user, password, hosts = '', path = '', query } = URL_PATTERN.exec(url)?.groups ?? {};
@@ -39,18 +41,20 @@ export function parseRedisUrl(text: string, { Redis, Cluster }: Ioredis): Client
   const nodes = hosts
     .split(',')
     .map((host) => parseNode(url, host, kind?.toLowerCase() === '+sentinel' ? 26379 : 6379));
+  const hasTlsScheme = scheme.toLowerCase().startsWith('rediss');
+  const tls = hasTlsScheme || connection.tls ? toTlsOptions(connection.tls) : undefined;
   const baseOptions: RedisOptions = {
-    ...CONNECTION_SETTINGS,
+    ...connection,
     ...(user ? { username: decodeUrlPart(user) } : {}),
     ...(password ? { password: decodeUrlPart(password) } : {}),
-    ...(scheme.toLowerCase().startsWith('rediss') ? { tls: {} } : {}),
+    ...(tls ? { tls } : {}),
     ...(family === undefined ? {} : { family: Number(family) }),
   };
   if (kind === undefined) {
     const [node, secondNode] = nodes;
     if (secondNode)
       throw createUrlError(url, 'has several hosts, which requires redis+sentinel:// or redis+cluster://');
-    const options = { ...baseOptions, ...node, db: parseDatabase(url, path) };
+    const options = withServerName({ ...baseOptions, ...node, db: parseDatabase(url, path) });
     return {
       isCluster: false,
       create: (timeoutMs) => applyWorkarounds(new Redis(getClientOptions(options, timeoutMs))),
@@ -58,14 +62,14 @@ export function parseRedisUrl(text: string, { Redis, Cluster }: Ioredis): Client
   }
   if (kind.toLowerCase() === '+cluster') {
     if (path !== '') throw createUrlError(url, 'has a database in its path, which Redis Cluster does not support');
-    if (baseOptions.tls) baseOptions.tls = getClusterTls(nodes.map(({ host }) => host));
+    if (tls) baseOptions.tls = { ...getClusterTls(nodes.map(({ host }) => host)), ...tls };
+    // A cluster ignores `natMap` in the options of its nodes.
+    const settings = { ...CLUSTER_SETTINGS, ...(connection.natMap ? { natMap: connection.natMap } : {}) };
     return {
       isCluster: true,
       create: (timeoutMs) => {
-        const redisOptions = { ...baseOptions, ...getTimeoutSettings(timeoutMs) };
-        return applyWorkarounds(
-          new Cluster(nodes, { ...CLUSTER_SETTINGS, slotsRefreshTimeout: timeoutMs, redisOptions }),
-        );
+        const redisOptions = getClientOptions(baseOptions, timeoutMs);
+        return applyWorkarounds(new Cluster(nodes, { ...settings, slotsRefreshTimeout: timeoutMs, redisOptions }));
       },
     };
   }
@@ -74,7 +78,7 @@ export function parseRedisUrl(text: string, { Redis, Cluster }: Ioredis): Client
   const options: RedisOptions = {
     ...{ ...baseOptions, sentinels: nodes, name: decodeUrlPart(name), db: parseDatabase(url, database) },
     // Without these options, ioredis connects to the Sentinels and to the master without TLS.
-    ...(baseOptions.tls ? { enableTLSForSentinelMode: true, sentinelTLS: baseOptions.tls } : {}),
+    ...(tls ? { enableTLSForSentinelMode: true, sentinelTLS: connection.sentinelTLS ?? tls } : {}),
   };
   return {
     isCluster: false,

@@ -10,12 +10,13 @@ export function getTargetAddress(target: RedisTarget): RedisAddress | undefined 
   const { url, connection, client } = target as {
     readonly url?: string;
     readonly connection?: RedisOptions;
-    readonly client?: { readonly isCluster?: boolean; readonly options: RedisOptions };
+    readonly client?: { readonly isCluster?: boolean; readonly options?: RedisOptions };
   };
   if (url !== undefined) return getUrlAddress(url);
-  if (client === undefined) return getIoredisAddress(connection ?? {});
-  if (client.isCluster) return undefined;
-  return isNodeRedis(client) ? getNodeRedisAddress(client.options) : getIoredisAddress(client.options);
+  if (client === undefined) return getIoredisAddress({ ...connection });
+  // A cluster of node-redis has `masters`.
+  if (client.isCluster || 'masters' in client) return undefined;
+  return isNodeRedis(client) ? getNodeRedisAddress(client.options) : getIoredisAddress(client.options ?? {});
 }
 
 function getUrlAddress(url: string): RedisAddress | undefined {

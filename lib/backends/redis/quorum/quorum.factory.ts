@@ -3,10 +3,10 @@ import { type RedisAddress, registerRedisAddresses } from '../../../core/backend
 import type { LockBackend } from '../../../core/contract/backend.js';
 import { assertKnownOptions } from '../../../core/contract/option-checks.js';
 import { LockOptionsError } from '../../../core/contract/errors.js';
-import { warnAboutKeyPrefix } from '../client/node-redis.client.js';
 import { type RedisTarget, createClientSource, TARGET_OPTIONS } from '../client/redis.target.js';
 import { parseSharedOptions, SHARED_OPTIONS, type SharedOptions } from '../client/shared.options.js';
 import { getTargetAddress } from '../client/target.address.js';
+import { warnAboutTarget } from '../client/target.warnings.js';
 import { QuorumBackend } from './quorum.backend.js';
 import { QuorumNode } from './quorum.node.js';
 import type { OnWarning } from '../../../core/backend/backend-warnings.js';
@@ -42,7 +42,10 @@ export function redisQuorum(targets: readonly RedisTarget[], options: RedisQuoru
   const sources = (targets as readonly RedisTarget[]).map((target) => createClientSource(target, ioredis));
   const addresses = (targets as readonly RedisTarget[]).map(getTargetAddress);
   warnAboutDuplicates(addresses, settings.onWarning);
-  for (const target of targets as readonly RedisTarget[]) warnAboutKeyPrefix(target, settings.onWarning);
+  for (const [index, target] of (targets as readonly RedisTarget[]).entries())
+    warnAboutTarget(target, (id, message) =>
+      settings.onWarning(id, `Node ${String(index + 1)} of the quorum: ${message}`),
+    );
   if (targets.length % 2 === 0) {
     const oddCount = String(targets.length - 1);
     settings.onWarning(

@@ -3,3 +3,4 @@ import type { Redis } from 'ioredis';
 export * from './any.js';
 
 export declare const client: Redis;
+export declare const ca: string;

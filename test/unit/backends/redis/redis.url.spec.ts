@@ -44,7 +44,7 @@ describe('parseRedisUrl()', () => {
     ['redis://localhost:7000/3', { host: 'localhost', port: 7000, db: 3 }],
     ['redis://user:p%40ss@10.0.0.1:6379', { host: '10.0.0.1', username: 'user', password: 'p@ss' }],
     ['redis://:secret@h', { host: 'h', password: 'secret', username: undefined }],
-    ['REDISS://h', { host: 'h', tls: {} }],
+    ['REDISS://h', { host: 'h', tls: { servername: 'h' } }],
     ['redis://[::1]:6380', { host: '::1', port: 6380 }],
     ['redis://:secret@h.internal:6379?family=0', { host: 'h.internal', family: 0 }],
     ['redis://h/2?family=6', { db: 2, family: 6 }],
@@ -141,7 +141,8 @@ describe('redis() options', () => {
   const url = 'redis://localhost';
   it.each([
     [{}, 'url'],
-    [{ url, connection: {} }, 'url'],
+    [{ url, client: {} }, 'url'],
+    [{ connection: {}, client: {} }, 'url'],
     [{ client: {} }, 'client'],
     [{ url, prefix: 1 }, 'prefix'],
     [{ url, keyOf: 'x' }, 'keyOf'],
