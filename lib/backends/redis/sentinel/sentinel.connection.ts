@@ -21,23 +21,20 @@ export class SentinelConnection {
     private readonly timeoutMs: number,
   ) {
     const { sentinelUsername, sentinelPassword, sentinelTLS, family, keepAlive } = template.options;
-    const Driver = template.constructor as new (options: RedisOptions & { protocol: 2 }) => Redis;
-    this.#client = applyWorkarounds(
-      new Driver({
-        host: address.host,
-        port: address.port,
-        family: address.family ?? family,
-        tls: sentinelTLS,
-        keepAlive,
-        lazyConnect: true,
-        retryStrategy: null,
-        enableReadyCheck: false,
-        disableClientInfo: true,
-        disconnectTimeout: 0,
-        // ioredis 6 would otherwise send HELLO, which fails before AUTH.
-        protocol: 2,
-      }),
-    );
+    this.#client = createClient(template, {
+      host: address.host,
+      port: address.port,
+      family: address.family ?? family,
+      tls: sentinelTLS,
+      keepAlive,
+      lazyConnect: true,
+      retryStrategy: null,
+      enableReadyCheck: false,
+      disableClientInfo: true,
+      disconnectTimeout: 0,
+      // ioredis 6 would otherwise send HELLO, which fails before AUTH.
+      protocol: 2,
+    });
     this.#client.on('error', (error: Error) => (this.#firstError ??= error));
     this.#client.on('end', () => this.#ended.abort());
     if (sentinelUsername) this.#credentials = [sentinelUsername, sentinelPassword ?? ''];
@@ -84,4 +81,10 @@ export class SentinelConnection {
     });
     return request.finally(cancelTimeout);
   }
+}
+
+/** Creates a client of the same driver that inherits no option, because those of the master do not suit a Sentinel. */
+function createClient(template: Redis, options: RedisOptions & { protocol: 2 }): Redis {
+  const unsetOptions = Object.fromEntries(Object.keys(template.options).map((name) => [name, undefined]));
+  return applyWorkarounds(template.duplicate({ ...unsetOptions, ...options }));
 }
