@@ -1,16 +1,5 @@
 import type { ExecutionContext } from '@nestjs/common';
-
-/** The Node.js response object. Express exposes it directly, and Fastify as `reply.raw`. */
-export interface RawResponse {
-  readonly destroyed?: boolean;
-  readonly socket?: unknown;
-  readonly req?: { readonly socket?: unknown };
-  /** Only with HTTP/2. */
-  readonly stream?: Pick<RawResponse, 'destroyed' | 'once'> & { readonly closed?: boolean };
-  readonly headersSent: boolean;
-  once(event: 'close' | 'finish', listener: () => void): unknown;
-  setHeader(name: string, value: string): unknown;
-}
+import type { RawResponse } from '../results/response-end.js';
 
 /** Returns `undefined` if the context is not an HTTP request. */
 export function getRawResponse(context: ExecutionContext): RawResponse | undefined {

@@ -1,7 +1,5 @@
-import { once } from 'node:events';
 import type { Server } from 'node:http';
 import http2 from 'node:http2';
-import { type AddressInfo, connect, type Socket } from 'node:net';
 import { jest } from '@jest/globals';
 import {
   All,
@@ -22,6 +20,7 @@ import { type Observable, of } from 'rxjs';
 import { LockAbortedError, Locked, LockModule, LockService, memory, UseLock } from 'nestjs-locked';
 import { getLocker } from '../../../lib/nest/service/lock.service.js';
 import { loadFastify } from '../../support/jest/load-fastify.js';
+import { overHttp1, overHttp2, UNANSWERED } from './cancelled-requests.js';
 import { Gate } from './gate.js';
 import { until } from './support.js';
 
@@ -82,40 +81,8 @@ class AppModule {
   }
 }
 
-/** Sends a request, and returns a function that cancels it and resolves when the server has noticed. */
-type Client = (server: Server, path: string) => Promise<() => Promise<void>>;
-
-const getPort = (server: Server): number => (server.address() as AddressInfo).port;
-
-/** @param before an earlier request on the same connection */
-const overHttp1 =
-  (before = ''): Client =>
-  async (server, path) => {
-    const client = connect(getPort(server), '127.0.0.1');
-    client.write(`${before}GET ${path} HTTP/1.1\r\nHost: shop\r\n\r\n`);
-    const [socket] = (await once(server, 'connection')) as [Socket];
-    return async () => {
-      client.destroy();
-      await new Promise((resolve) => socket.once('close', resolve));
-    };
-  };
-
-const overHttp2 =
-  (method: string, code: number): Client =>
-  async (server, path) => {
-    const session = http2.connect(`http://127.0.0.1:${String(getPort(server))}`);
-    const request = session.request({ ':method': method, ':path': path }, { endStream: true });
-    const [stream] = (await once(server, 'stream')) as [http2.ServerHttp2Stream];
-    return async () => {
-      request.close(code);
-      await once(stream, 'close');
-      session.destroy();
-    };
-  };
-
 const { NGHTTP2_CANCEL, NGHTTP2_NO_ERROR } = http2.constants;
 const createHttp2Adapter = () => new FastifyAdapter({ http2: true });
-const UNANSWERED = 'GET /unanswered HTTP/1.1\r\nHost: shop\r\n\r\n';
 
 describe.each([
   ['Express', () => new ExpressAdapter(), overHttp1()],
