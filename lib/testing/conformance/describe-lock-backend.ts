@@ -60,7 +60,7 @@ export function describeLockBackend(
             const context = new RuleContext(await make());
             try {
               await context.connect();
-              await check(context);
+              await context.run(check);
             } finally {
               await context.close();
             }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
-import { blockEventLoop, ROUNDING_MS, type Rules } from './rule-context.js';
+import { ROUNDING_MS, type Rules } from './rule-context.js';
 
 /** How long a reply is left unread: much longer than a round trip, but shorter than half a lease. */
 const REPLY_DELAY_MS = 60;
@@ -40,7 +40,7 @@ export const leaseRules: Rules = {
     await context.clientA.ping();
     const pending = context.expectGrant(context.clientA, { leaseMs: context.leaseMs });
     await setImmediate();
-    blockEventLoop(REPLY_DELAY_MS);
+    context.delays.blockEventLoop(REPLY_DELAY_MS);
     const { deadline } = await pending;
     context.silence(context.clientA);
     const { at } = await context.pollUntilGranted(context.clientB);
@@ -64,7 +64,7 @@ export const leaseRules: Rules = {
     if (hold.renew === undefined) return;
     const pending = hold.renew(5 * context.leaseMs);
     await setImmediate();
-    blockEventLoop(REPLY_DELAY_MS);
+    context.delays.blockEventLoop(REPLY_DELAY_MS);
     const renewed = await pending;
     assert.ok(renewed !== false && renewed > deadline);
     await sleep(Math.max(0, grantedAt + context.leaseMs + 2 * ROUNDING_MS - performance.now()));

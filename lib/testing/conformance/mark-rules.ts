@@ -10,7 +10,9 @@ type Check = (context: RuleContext, marksA: MarkStore, marksB: MarkStore) => Pro
 function withMarks(check: Check): Rules[string] {
   return async (context) => {
     const { clientA, clientB } = context;
-    if (clientA.marks && clientB.marks) await check(context, clientA.marks, clientB.marks);
+    if (!clientA.marks || !clientB.marks) return;
+    const measure = (marks: MarkStore): MarkStore => context.delays.measureCalls(marks, ['read', 'replace']);
+    await check(context, measure(clientA.marks), measure(clientB.marks));
   };
 }
 

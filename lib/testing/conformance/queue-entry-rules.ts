@@ -61,7 +61,7 @@ async function setUpHandoff(context: RuleContext): Promise<{ readonly next: Hold
       signal,
     };
     const hold = await context.expectGrant(context.clientA);
-    assert.ok(isBusy(await context.clientB.acquire(request)), 'the backend granted a key that is held');
+    assert.ok(isBusy(await context.acquire(context.clientB, request)), 'the backend granted a key that is held');
     const woken = context.clientB.freed?.(context.key, signal, performance.now(), request) ?? Promise.resolve();
     await sleep(delayMs);
     const last = randomUUID();
@@ -69,7 +69,7 @@ async function setUpHandoff(context: RuleContext): Promise<{ readonly next: Hold
     const result = await context.acquire(context.clientA, { owner: last });
     if (isBusy(result)) {
       await context.expectSoon('a wake-up of the waiter', woken);
-      const next = await context.clientB.acquire(request);
+      const next = await context.acquire(context.clientB, request);
       if (isBusy(next)) assert.fail('the backend returned busy to the first waiter in the queue');
       return { next, last };
     }

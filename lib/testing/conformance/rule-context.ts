@@ -5,6 +5,7 @@ import { type AcquireRequest, type Busy, type Hold, isBusy, type LockBackend } f
 import { LockBackendError } from '../../core/contract/errors.js';
 import { withTimeout } from '../../core/util/watchdog.js';
 import type { BackendFixture } from './backend-fixture.js';
+import { DelayMonitor } from './delay-monitor.js';
 
 /** Maps the title of each rule to the test that checks it. */
 export type Rules = Readonly<Record<string, (context: RuleContext) => Promise<void>>>;
@@ -22,21 +23,52 @@ const CONNECT_ATTEMPTS = 3;
 /** The tolerance for a backend that rounds the start and end of a lease to whole milliseconds. */
 export const ROUNDING_MS = 5;
 
+/** The share of a short lease for which a test may be delayed. Several requests must fit in one lease. */
+const TOLERATED_DELAY = 1 / 4;
+
 /** The context of one conformance test: two clients of the same backend, and a key that no other test uses. */
 export class RuleContext {
   readonly clientA: LockBackend;
   readonly clientB: LockBackend;
   readonly key = `suite:${randomUUID()}`;
-  readonly leaseMs: number;
+  readonly delays = new DelayMonitor();
+  readonly #leaseMs: number;
   readonly #timeoutMs: number;
   readonly #partitions = new Set<() => Promise<void>>();
   readonly #endController = new AbortController();
+  /** Whether something in this test can expire during a delay: a short lease, a queue entry or a session. */
+  #dependsOnTime: boolean;
 
   constructor(readonly fixture: BackendFixture) {
     this.clientA = fixture.open();
     this.clientB = fixture.open();
-    this.leaseMs = fixture.leaseMs ?? 300;
+    this.#leaseMs = fixture.leaseMs ?? 300;
     this.#timeoutMs = fixture.timeoutMs ?? DEFAULT_TIMEOUT_MS;
+    this.#dependsOnTime = fixture.silence !== undefined;
+  }
+
+  /** The length of a short lease. A test that reads it depends on time. */
+  get leaseMs(): number {
+    this.#dependsOnTime = true;
+    return this.#leaseMs;
+  }
+
+  /** Runs a test. If a delay can explain its failure, the error names the delay instead of accusing the backend. */
+  async run(check: Rules[string]): Promise<void> {
+    this.delays.start();
+    try {
+      await check(this);
+    } catch (error) {
+      const delay = this.delays.getLongest();
+      const isInconclusive = this.#dependsOnTime && delay.ms > TOLERATED_DELAY * this.#leaseMs;
+      if (!isInconclusive || !(error instanceof assert.AssertionError)) throw error;
+      throw new Error(
+        `The test is inconclusive, because ${delay.cause} for ${delay.ms.toFixed(0)} ms, and a short lease lasts only ${String(this.#leaseMs)} ms. After such a delay, a correct backend can fail too. Run the test again, or raise \`leaseMs\` in the fixture.`,
+        { cause: error },
+      );
+    } finally {
+      this.delays.stop();
+    }
   }
 
   /**
@@ -60,7 +92,7 @@ export class RuleContext {
   }
 
   /** Sends an acquire request. By default it has a new owner and does not wait, even on a backend with a queue. */
-  acquire(client: LockBackend, overrides: RequestOverrides = {}): Promise<Hold | Busy> {
+  async acquire(client: LockBackend, overrides: RequestOverrides = {}): Promise<Hold | Busy> {
     const { signal } = new AbortController();
     const defaults = {
       key: this.key,
@@ -71,7 +103,12 @@ export class RuleContext {
       mayWait: false,
       signal,
     };
-    return client.acquire({ ...defaults, ...overrides });
+    const request = { ...defaults, ...overrides };
+    if (request.mayWait) this.#dependsOnTime = true;
+    const send = (): Promise<Hold | Busy> => client.acquire(request);
+    // A request that waits in the backend's queue is slow on purpose.
+    const result = await (request.mayWait && client.waits ? send() : this.delays.measure(send));
+    return isBusy(result) ? result : this.delays.measureCalls(result, ['renew', 'release']);
   }
 
   async expectGrant(client: LockBackend, overrides?: RequestOverrides): Promise<Hold> {
@@ -138,11 +175,6 @@ async function pingWithRetry(client: LockBackend): Promise<void> {
       if (!(error instanceof LockBackendError && error.transient) || attempt === CONNECT_ATTEMPTS) throw error;
     }
   }
-}
-
-/** Simulates a process that is paused while a reply is in flight. */
-export function blockEventLoop(ms: number): void {
-  for (const until = performance.now() + ms; performance.now() < until;);
 }
 
 /** Returns the token that follows the first `used` tokens of `hold`. */
