@@ -3,8 +3,9 @@ import { type Clock, systemClock } from './util/clock.js';
 import { DEFAULT_QUOTA, type Quota } from './lease/context.js';
 import { type ConfiguredDuration, parseDuration } from './contract/duration.js';
 import { LockOptionsError } from './contract/errors.js';
-import type { ConfiguredLockOptions } from './contract/options.js';
-import { assertKnownOptions, assertObject, parseBoolean } from './contract/option-checks.js';
+import type { ConfiguredLockOptions, Settings } from './contract/options.js';
+import { assertKnownOptions, assertObject, parseBoolean, withOwnOptions } from './contract/option-checks.js';
+import { prepare } from './contract/prepare.js';
 import type { LockLogger } from './operations/incident-log.js';
 
 /** How a process appears in `list()` and `inspect()`. */
@@ -51,6 +52,23 @@ export interface LockerOptions extends ConfiguredLockOptions, ReportingOptions {
  */
 const PER_CALL_OPTIONS = ['onBusy', 'onUnavailable', 'onLost', 'awaitRelease', 'signal', 'label', 'method', 'permits'];
 
+/** The options of a Locker that are not defaults for its locks. */
+const OWN_OPTIONS = [
+  'name',
+  'quota',
+  'checkOrder',
+  'strict',
+  'logger',
+  'operationTimeout',
+  'clock',
+  'instance',
+  'heartbeat',
+];
+
+/** The end of a message about an invalid `backend`. The most likely mistake is to pass a client of the right server. */
+export const BACKEND_FACTORY_ADVICE =
+  "To use an existing client, pass it to the factory of its backend, such as `redis({ client })` from 'nestjs-locked/redis'.";
+
 /**
  * Validates the backend and the options that only a Locker has. Callers may not use TypeScript, so the types are
  * checked too.
@@ -59,7 +77,7 @@ export function validateLockerOptions(backend: Partial<LockBackend> | undefined,
   if (typeof backend?.acquire !== 'function') {
     throw new LockOptionsError(
       'backend',
-      'must be a lock backend. Pass the result of a backend factory such as redis() or memory().',
+      `must be a lock backend, the result of a backend factory. ${BACKEND_FACTORY_ADVICE}`,
     );
   }
   assertObject('options', options);
@@ -89,6 +107,11 @@ function validateReportingOptions({ instance, heartbeat = true, logger }: Locker
   parseBoolean('heartbeat', heartbeat);
   if (logger !== undefined && typeof (logger as LockLogger | null)?.warn !== 'function')
     throw new LockOptionsError('logger', 'must be an object with a warn() method.');
+}
+
+/** Validates the options that are the defaults for all locks of a Locker. */
+export function prepareDefaults(defaults: ConfiguredLockOptions): Settings {
+  return withOwnOptions(OWN_OPTIONS, PER_CALL_OPTIONS, () => prepare(defaults));
 }
 
 const OPERATION_TIMEOUT_BOUNDS = { min: 500, max: 5 * 60_000 };

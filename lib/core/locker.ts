@@ -34,7 +34,13 @@ import { findInheritedLease, findJoinableLease } from './lease/current-lease.js'
 import type { HeldLease } from './lease/held-lease.js';
 import type { Lease } from './lease/lease.js';
 import type { LeaseSet } from './lease/lease-set.js';
-import { validateLockerOptions, type LockerOptions, parseOperationTimeout, parseQuota } from './locker-options.js';
+import {
+  validateLockerOptions,
+  type LockerOptions,
+  parseOperationTimeout,
+  parseQuota,
+  prepareDefaults,
+} from './locker-options.js';
 import type {
   JobInfo,
   KeyScope,
@@ -120,7 +126,7 @@ export class Locker {
     const reporting = { lockerId: this.id, instance, heartbeat, logger };
     this.#operations = new Operations(client, clock, () => this.#queues.values(), reporting);
     this.name = name;
-    this.#defaults = prepare(defaults);
+    this.#defaults = prepareDefaults(defaults);
     this.#context = {
       backend,
       client,

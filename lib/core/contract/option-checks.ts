@@ -15,7 +15,31 @@ export function assertKnownOptions(options: unknown, known: readonly string[], p
 
 export function createUnknownOptionError(name: string, known: readonly string[], parent?: string): LockOptionsError {
   const option = (parent === undefined ? '' : `${parent}.`) + name.slice(0, 50);
-  return new LockOptionsError(option, `is unknown here. Valid options: ${known.join(', ')}.`);
+  const error = new LockOptionsError(option, `is unknown here. Valid options: ${known.join(', ')}.`);
+  if (parent === undefined) validOptions.set(error, known);
+  return error;
+}
+
+/** The options that an error about an unknown option has listed. */
+const validOptions = new WeakMap<LockOptionsError, readonly string[]>();
+
+/**
+ * Runs `validate` for a caller that handles some options itself, and passes the rest on. An error about an unknown option
+ * then lists the caller's options.
+ *
+ * @param added the options that the caller handles itself
+ * @param removed the options that the caller does not offer
+ */
+export function withOwnOptions<T>(added: readonly string[], removed: readonly string[], validate: () => T): T {
+  try {
+    return validate();
+  } catch (error) {
+    if (!(error instanceof LockOptionsError)) throw error;
+    const listed = validOptions.get(error);
+    if (!listed) throw error;
+    const valid = new Set([...listed.filter((name) => !removed.includes(name)), ...added]);
+    throw createUnknownOptionError(error.option, [...valid]);
+  }
 }
 
 export function assertObject(option: string, value: unknown): asserts value is object {

@@ -1,12 +1,17 @@
 import { MAX_KEY_BYTES } from '../contract/key.js';
 import { quote } from '../util/record-text.js';
 import { warnOnce } from '../util/warn.js';
+import { warnAboutUnfilledTemplates } from './unfilled-template.js';
 
 /** `null` must be a whole `:`-separated part, because it also appears in real names, such as `file:/dev/null`. */
 const MISSING_VALUE = /(?<![a-z\d])(?:undefined|NaN|Invalid Date)(?![a-z\d])|(?<=^|:)null(?=:|$)|\[object \w+\]/;
 
-/** Warns about a key that was visibly built from a missing value. The word may be real data, so this does not throw. */
+/**
+ * Warns about a key that was visibly built from a missing value, or has a placeholder instead of one. The word may be real
+ * data, so this does not throw.
+ */
 export function warnAboutMissingValues(keys: unknown): void {
+  warnAboutUnfilledTemplates(keys);
   for (const key of Array.isArray(keys) ? (keys as unknown[]) : [keys]) {
     const match = typeof key === 'string' && key.length <= MAX_KEY_BYTES && MISSING_VALUE.exec(key);
     if (!match) continue;

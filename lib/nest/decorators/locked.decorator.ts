@@ -3,9 +3,11 @@ import { HandlerContextInterceptor } from '../invocation/handler-context.js';
 import { LockKeyError, LockUsageError } from '../../core/contract/errors.js';
 import { returnsObservable, returnsPromise } from '../results/declared-result.js';
 import type { JobOptions, OnUnavailable, UnavailableOption } from '../../core/contract/options.js';
+import { isObject } from '../../core/util/is-object.js';
 import { warn, warnOnce } from '../../core/util/warn.js';
-import { validateKeyFunctionResult, compileKey, type CompiledKey, type DecoratedMethod } from '../../keys/index.js';
+import { compileKey, type CompiledKey, type DecoratedMethod } from '../../keys/index.js';
 import { getLockKeyParameters } from './lock-key.decorator.js';
+import { checkBuiltKeys } from '../invocation/key-function.js';
 import { injectLockService } from '../invocation/lock.binding.js';
 import { registerMethodRule, formatMethodName } from '../metadata/lock.metadata.js';
 import { createBatchedMethod } from '../batch/batched.method.js';
@@ -99,6 +101,8 @@ export function Locked<
   U extends OnUnavailable = OnUnavailable,
   N extends number = number,
 >(key: K, options: LockedOptions<S, A, V, P, U, N> | OnceLockedOptions = {}): LockedDecorator<K, S, A, V, P, U, N> {
+  // Without parentheses, the arguments are the prototype and the name of the method.
+  if (isObject(key) && typeof options === 'string') throw createMissingKeyError(formatMethodName(key, options));
   const decorate = (target: object, property: string | symbol, descriptor?: TypedPropertyDescriptor<unknown>): void => {
     const name = formatMethodName(target, property);
     const method = descriptor?.value;
@@ -172,16 +176,28 @@ function compileKeySource(
     const keyFunction = key as Method;
     return {
       label: name,
-      resolveKeys: (self, args) => validateKeyFunctionResult(Reflect.apply(keyFunction, self, args), args),
+      resolveKeys: (self, args) => checkBuiltKeys(Reflect.apply(keyFunction, self, args), args),
     };
   }
   if (typeof key === 'string') {
     const compiled = compileTemplate(key, decorated, name);
     return { label: key, resolveKeys: (_self, args) => compiled.resolve(args) };
   }
+  if (!isTemplateList(key)) throw createMissingKeyError(name);
   if (key.length === 0) throw new LockKeyError(`The @Locked key array of ${name} is empty. Pass at least one key.`);
   const compiled = key.map((template) => compileTemplate(template, decorated, name));
   return { label: key.join(' + '), resolveKeys: (_self, args) => compiled.map((template) => template.resolve(args)) };
+}
+
+/** Callers may not use TypeScript. */
+function isTemplateList(key: unknown): boolean {
+  return Array.isArray(key) && key.every((template) => typeof template === 'string');
+}
+
+function createMissingKeyError(name: string): LockKeyError {
+  return new LockKeyError(
+    `@Locked on ${name} needs a key as its first argument, as in @Locked('order:<id>'). Pass a template, an array of templates or a function.`,
+  );
 }
 
 function compileTemplate(template: string, decorated: DecoratedMethod, name: string): CompiledKey {

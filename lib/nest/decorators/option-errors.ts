@@ -1,4 +1,12 @@
 import { LockOptionsError } from '../../core/contract/errors.js';
+import { withOwnOptions } from '../../core/contract/option-checks.js';
+
+/** The options that each decorator handles itself. The core validates the others. */
+const OWN_OPTIONS = {
+  '@Locked': ['backend', 'transaction', 'batch', 'once', 'catchUp'],
+  '@UseLock': ['backend'],
+  '@Leader': ['backend', 'disabled'],
+};
 
 /**
  * Runs `validate`. If it throws a LockOptionsError, puts the decorator and its target at the start of the message, because the core
@@ -6,9 +14,10 @@ import { LockOptionsError } from '../../core/contract/errors.js';
  *
  * @param target the decorated method or class, such as `OrderService.pay`
  */
-export function withDecoratorContext<T>(decorator: string, target: string, validate: () => T): T {
+export function withDecoratorContext<T>(decorator: keyof typeof OWN_OPTIONS, target: string, validate: () => T): T {
   try {
-    return validate();
+    // A signal belongs to one call, and a decorator's options to all of them.
+    return withOwnOptions(OWN_OPTIONS[decorator], ['signal'], validate);
   } catch (error) {
     if (error instanceof LockOptionsError) {
       const { message, stack } = error;

@@ -1,4 +1,5 @@
 import { type ExecutionContext, UseInterceptors } from '@nestjs/common';
+import { LockUsageError } from '../../core/contract/errors.js';
 import type { OnUnavailable, Taken, UnavailableOption } from '../../core/contract/options.js';
 import { applyDecorator, moveEnhancerFirst } from '../metadata/enhancers.js';
 import { LockInterceptor } from '../invocation/lock.interceptor.js';
@@ -40,11 +41,21 @@ export function UseLock(keyOf: ContextKey, options: UseLockOptions = {}): Method
     const rule = withDecoratorContext('@UseLock', name, () => new LockRule('@UseLock', name, name, options));
     if (onMethod) registerMethodRule(target, property, rule);
     const handlerOrClass = onMethod ? (descriptor.value as object) : target;
-    setHandlerLock(handlerOrClass, { rule, getKey: keyOf });
+    setHandlerLock(handlerOrClass, {
+      rule,
+      getKey: typeof keyOf === 'function' ? keyOf : () => throwMissingKeyFunction(name),
+    });
     applyDecorator(UseInterceptors(LockInterceptor), target, property, descriptor);
     // The lock must be the outermost interceptor. Otherwise another interceptor could commit its transaction after the
     // release.
     moveEnhancerFirst(handlerOrClass, LockInterceptor);
     addErrorHandling(target, property, descriptor);
   };
+}
+
+/** Fails each request instead of the startup, so that the application's other handlers keep working. */
+function throwMissingKeyFunction(name: string): never {
+  throw new LockUsageError(
+    `@UseLock on ${name} needs a function that builds the key from the ExecutionContext. For a key template, use @Locked.`,
+  );
 }

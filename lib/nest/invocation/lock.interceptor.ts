@@ -1,6 +1,6 @@
 import { type CallHandler, type ExecutionContext, Injectable, type NestInterceptor } from '@nestjs/common';
 import { defaultIfEmpty, finalize, type Observable } from 'rxjs';
-import { validateKeyFunctionResult } from '../../keys/index.js';
+import { checkBuiltKeys } from './key-function.js';
 import { createDisconnectSignal } from './disconnect-signal.js';
 import { isSseHandler } from '../metadata/handler.kind.js';
 import { type RunUnderLock, lockObservable } from '../results/locked-result.js';
@@ -40,7 +40,7 @@ export class LockInterceptor implements NestInterceptor {
           ? AbortSignal.any([unsubscribeSignal, disconnectSignal])
           : (unsubscribeSignal ?? disconnectSignal);
       const args = [context];
-      const resolveKeys = (): string | readonly string[] => validateKeyFunctionResult(getKey(context), args);
+      const resolveKeys = (): string | readonly string[] => checkBuiltKeys(getKey(context), args);
       const delivery = getDelivery(context);
       if (!delivery) return await rule.run(locker, resolveKeys(), { signal, args }, callback);
       const handler = `${context.getClass().name}.${context.getHandler().name}`;

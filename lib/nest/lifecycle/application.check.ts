@@ -1,3 +1,4 @@
+import * as nest from '@nestjs/common';
 import { Injectable, type OnApplicationBootstrap, type OnModuleInit } from '@nestjs/common';
 import { DiscoveryService, ModulesContainer } from '@nestjs/core';
 import { isRpcHandler } from '../metadata/handler.kind.js';
@@ -20,6 +21,13 @@ export class ApplicationCheck implements OnModuleInit, OnApplicationBootstrap {
   ) {}
 
   onModuleInit(): void {
+    if (isOlderThanNest11()) {
+      logWarning(
+        'NestJS 10 and older are not supported. They shut modules down in another order, so a database connection can ' +
+          'close while a locked method still runs, and its transaction rolls back. Upgrade to NestJS 11 or 12.',
+        'module-nestjs-version',
+      );
+    }
     if (hasRequestScopedLockers(this.discovery)) {
       logWarning(
         'LockModule is request-scoped, because forRootAsync() depends on a request-scoped provider. Each request can ' +
@@ -47,6 +55,11 @@ export class ApplicationCheck implements OnModuleInit, OnApplicationBootstrap {
   onApplicationBootstrap(): void {
     checkBullWorkers(this.discovery);
   }
+}
+
+/** Looks for an export that NestJS 11.0.0 added, because a bundled application has no package.json of NestJS. */
+function isOlderThanNest11(): boolean {
+  return !('IntrinsicException' in nest);
 }
 
 function hasRequestScopedLockers(discovery: DiscoveryService): boolean {

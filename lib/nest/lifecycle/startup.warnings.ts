@@ -47,8 +47,10 @@ export class StartupWarnings {
     );
     logMethods(
       this.#unlockedOverrides,
-      'These methods override a @Locked method of a base class and run without a lock:',
-      'Add @Locked to the overrides too.',
+      'These methods override a @Locked method of a base class, and may run without a lock:',
+      'Add @Locked to an override only if it does not call the base method. Another decorator, such as one for tracing, ' +
+        'can hide a call of `super` from this check. That call takes the lock, and a second @Locked would stop a job with ' +
+        "`once: 'tick'`. To end this warning then, move the other decorator to the base method.",
       'module-unlocked-override',
     );
     logMethods(

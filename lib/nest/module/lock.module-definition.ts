@@ -1,5 +1,11 @@
-import { ConfigurableModuleBuilder, type DynamicModule, type Provider } from '@nestjs/common';
+import {
+  type ConfigurableModuleAsyncOptions,
+  ConfigurableModuleBuilder,
+  type DynamicModule,
+  type Provider,
+} from '@nestjs/common';
 import { APP_FILTER, APP_INTERCEPTOR, DiscoveryModule, ModuleRef, ModulesContainer } from '@nestjs/core';
+import { LockOptionsError } from '../../core/contract/errors.js';
 import { ApplicationLocks, ApplicationLocksModule } from '../lifecycle/application-locks.module.js';
 import { BackgroundTasksModule } from '../lifecycle/background-tasks.module.js';
 import { getLocksToken } from '../decorators/inject-locks.decorator.js';
@@ -13,13 +19,37 @@ import { LockShutdown } from '../lifecycle/lock.shutdown.js';
 import { LOCKERS, openLockers } from '../service/open-lockers.js';
 import { ApplicationTransactionRunner } from '../service/lock.transactions.js';
 
-const { ConfigurableModuleClass, MODULE_OPTIONS_TOKEN } = new ConfigurableModuleBuilder<LockModuleOptions>({
-  moduleName: 'Lock',
-})
-  .setClassMethodName('forRoot')
-  .setFactoryMethodName('createLockOptions')
-  .setExtras<LockModuleExtras>({ isGlobal: true, names: undefined }, addProviders)
-  .build();
+const { ConfigurableModuleClass: GeneratedModuleClass, MODULE_OPTIONS_TOKEN } =
+  new ConfigurableModuleBuilder<LockModuleOptions>({
+    moduleName: 'Lock',
+  })
+    .setClassMethodName('forRoot')
+    .setFactoryMethodName('createLockOptions')
+    .setExtras<LockModuleExtras>({ isGlobal: true, names: undefined }, addProviders)
+    .build();
+
+const PASS_OPTIONS = "Pass them as in LockModule.forRoot({ backend: 'redis://localhost:6379' }).";
+const PASS_ASYNC_OPTIONS =
+  'Pass an object with `useFactory`, `useClass` or `useExisting` to LockModule.forRootAsync().';
+const RETURN_OPTIONS = 'The factory of LockModule.forRootAsync() must return an object with `backend`.';
+
+/** The generated methods would throw a TypeError if they got no options. */
+export const ConfigurableModuleClass: typeof GeneratedModuleClass = class extends GeneratedModuleClass {
+  static override forRoot(options: LockModuleOptions & LockModuleExtras): DynamicModule {
+    return super.forRoot(requireOptions(options, PASS_OPTIONS));
+  }
+
+  static override forRootAsync(
+    options: ConfigurableModuleAsyncOptions<LockModuleOptions, 'createLockOptions'> & LockModuleExtras,
+  ): DynamicModule {
+    return super.forRootAsync(requireOptions(options, PASS_ASYNC_OPTIONS));
+  }
+};
+
+function requireOptions<T>(options: T | null | undefined, advice: string): T {
+  if (options !== undefined && options !== null) return options;
+  throw new LockOptionsError('options', `of LockModule are missing. ${advice}`);
+}
 
 /**
  * Adds the providers to the module definition. With `forRoot`, `extras` contains all options. With `forRootAsync`,
@@ -37,7 +67,7 @@ function addProviders(definition: DynamicModule, extras: LockModuleExtras & Lock
   const transactions: Provider = {
     provide: ApplicationTransactionRunner,
     useFactory: (moduleRef: ModuleRef, options: LockModuleOptions) =>
-      new ApplicationTransactionRunner(moduleRef, options),
+      new ApplicationTransactionRunner(moduleRef, requireOptions(options, RETURN_OPTIONS)),
     inject: [ModuleRef, MODULE_OPTIONS_TOKEN],
   };
   const services = names.map((name): Provider => ({
@@ -77,5 +107,3 @@ function addProviders(definition: DynamicModule, extras: LockModuleExtras & Lock
     exports: names.map(getLocksToken),
   };
 }
-
-export { ConfigurableModuleClass };

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Logger } from '@nestjs/common';
 import type { LockBackend } from '../../core/contract/backend.js';
+import { withOwnOptions } from '../../core/contract/option-checks.js';
 import { Locker } from '../../core/locker.js';
 import type { LockerOptions } from '../../core/locker-options.js';
 import type { BackendSource } from './lock.options.js';
@@ -18,6 +19,19 @@ const DIFFERENT_OPTIONS =
   'would wait for its own caller.';
 const SEPARATE_MEMORY =
   'each time with its own memory backend. Locks in one backend do not exclude locks in the other.';
+
+/** Options that the module handles itself. All others are lock defaults, which the Locker validates. */
+export const MODULE_OPTIONS = [
+  'backend',
+  'backends',
+  'quota',
+  'shutdown',
+  'transactions',
+  'mysqlIdleTimeout',
+  'joinRepositories',
+];
+/** Options of a Locker that the module sets itself. */
+const INTERNAL_OPTIONS = ['name', 'logger', 'clock'];
 
 const optionsByLocker = new WeakMap<Locker, LockerOptions>();
 
@@ -64,7 +78,11 @@ export class LockerRegistry {
     // A backend without `close` is a memory backend. Reuse it, because a second instance would not see the locks of the
     // first.
     const backend = existing && !existing.close ? existing : await openBackend(source);
-    const locker = new Locker(backend, { logger: new Logger('nestjs-locked'), ...options, name });
+    const locker = withOwnOptions(
+      MODULE_OPTIONS,
+      INTERNAL_OPTIONS,
+      () => new Locker(backend, { logger: new Logger('nestjs-locked'), ...options, name }),
+    );
     optionsByLocker.set(locker, options);
     return locker;
   }

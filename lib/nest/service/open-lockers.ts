@@ -3,22 +3,12 @@ import type { LockBackend } from '../../core/contract/backend.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import type { ConfiguredLockOptions } from '../../core/contract/options.js';
 import type { Locker } from '../../core/locker.js';
+import { BACKEND_FACTORY_ADVICE } from '../../core/locker-options.js';
 import { DEFAULT_BACKEND } from '../metadata/default-backend.js';
 import type { Lockers } from './lock.service.js';
 import type { BackendSource, LockModuleOptions, StoreOptions } from './lock.options.js';
 import { checkBackend } from './backend.check.js';
-import { LockerRegistry } from './locker.registry.js';
-
-/** Options that the module handles itself. All others are lock defaults, which the Locker validates. */
-const MODULE_OPTIONS = new Set([
-  'backend',
-  'backends',
-  'quota',
-  'shutdown',
-  'transactions',
-  'mysqlIdleTimeout',
-  'joinRepositories',
-]);
+import { LockerRegistry, MODULE_OPTIONS } from './locker.registry.js';
 
 const UNDEFINED_BACKEND =
   "is undefined. If it comes from an environment variable, is that variable set? Pass a URL such as 'redis://localhost:6379', " +
@@ -99,7 +89,7 @@ async function openBackend(source: unknown): Promise<LockBackend> {
   if (typeof source === 'string') return await loadBackend(source);
   const backend = source as LockBackend | null | undefined;
   if (typeof backend?.acquire === 'function') return backend;
-  throw new LockOptionsError('backend', 'must be a URL, or the result of a backend factory such as `memory()`.');
+  throw new LockOptionsError('backend', `must be a URL, or the result of a backend factory. ${BACKEND_FACTORY_ADVICE}`);
 }
 
 /**
@@ -107,7 +97,7 @@ async function openBackend(source: unknown): Promise<LockBackend> {
  */
 function pickLockOptions(options: LockModuleOptions | StoreOptions): ConfiguredLockOptions {
   const lockOptions = Object.entries(options).filter(
-    ([name, value]) => value !== undefined && !MODULE_OPTIONS.has(name),
+    ([name, value]) => value !== undefined && !MODULE_OPTIONS.includes(name),
   );
   return Object.fromEntries(lockOptions);
 }

@@ -3,16 +3,19 @@ import { jest } from '@jest/globals';
 import { type ArgumentsHost, Body, Controller, type INestApplication, Injectable, Logger, Post } from '@nestjs/common';
 import { HttpAdapterHost } from '@nestjs/core';
 import { Test } from '@nestjs/testing';
+import { Redis } from 'ioredis';
 import { lastValueFrom, type Observable } from 'rxjs';
 import request from 'supertest';
 import {
   Leader,
   LockBusyError,
   Locked,
+  Locker,
   type LockError,
   lockErrorToHttp,
   LockExceptionFilter,
   LockKeyError,
+  LockModule,
   LockOptionsError,
   LockQuotaError,
   LockService,
@@ -91,6 +94,109 @@ describe('configuration errors', () => {
     expect(error).toMatchObject({ option: 'lease' });
     expect(error.message).toMatch(new RegExp(`^${name} on Orders\\.pay: .*\`lease\`.*'30s'`));
     expect(error.stack).toContain(error.message);
+  });
+
+  /** Calls a function with arguments that the compiler would reject. */
+  const callUntyped = (callee: unknown, ...args: unknown[]): unknown =>
+    (callee as (...args: unknown[]) => unknown)(...args);
+  const defineMethod = (decorator: unknown): unknown => {
+    const Decorator = decorator as MethodDecorator;
+    class Orders {
+      @Decorator
+      pay(): Promise<void> {
+        return Promise.resolve();
+      }
+    }
+    return Orders;
+  };
+
+  it.each<[string, () => unknown, RegExp]>([
+    ['forRoot()', () => LockModule.forRoot(undefined as never), /forRoot\(\{ backend: /],
+    ['forRoot(null)', () => LockModule.forRoot(null as never), /forRoot\(\{ backend: /],
+    ['forRootAsync()', () => LockModule.forRootAsync(undefined as never), /`useFactory`/],
+    [
+      'a factory without a result',
+      () =>
+        Test.createTestingModule({
+          imports: [LockModule.forRootAsync({ useFactory: () => undefined as never })],
+        }).compile(),
+      /must return an object with `backend`/,
+    ],
+  ])('asks for the options of the module: %s', async (_name, action, advice) => {
+    const error = await catchError(action);
+    expect(error).toBeInstanceOf(LockOptionsError);
+    expect(error.message).toMatch(advice);
+  });
+
+  it.each([
+    ['no arguments', callUntyped(Locked)],
+    ['no parentheses', Locked],
+    ['null', callUntyped(Locked, null)],
+    ['only options', callUntyped(Locked, { wait: 0 })],
+    ['a number', callUntyped(Locked, 7)],
+    ['an array with a function', callUntyped(Locked, ['a', () => 'b'])],
+  ])('asks for the key of @Locked with %s', async (_name, decorator) => {
+    const error = await catchError(() => defineMethod(decorator));
+    expect(error).toBeInstanceOf(LockKeyError);
+    expect(error.message).toMatch(/^@Locked on Orders\.pay needs a key as its first argument/);
+  });
+
+  it.each([undefined, 'order:<id>'])('starts with @UseLock(%s), and asks for a function on a request', async (key) => {
+    @Controller()
+    class Orders {
+      @Post()
+      @UseLock(key as never)
+      pay(): string {
+        return 'paid';
+      }
+    }
+    const app = await serve({ controllers: [Orders] });
+    await request(app.getHttpServer()).post('/').expect(500);
+    await app.close();
+    expect(JSON.stringify(jest.spyOn(Logger.prototype, 'error').mock.calls.flat().map(String))).toContain(
+      '@UseLock on Orders.pay needs a function',
+    );
+  });
+
+  const typo = { transactional: true } as never;
+
+  it.each<[string, () => unknown, string[], string[]]>([
+    [
+      '@Locked',
+      () => defineMethod(Locked('k', typo)),
+      ['wait', 'backend', 'transaction', 'batch', 'once', 'catchUp'],
+      ['signal'],
+    ],
+    [
+      'a job',
+      () => defineMethod(callUntyped(Locked, 'k', { once: 'tick', wait: 0 })),
+      ['lease', 'transaction', 'once', 'catchUp'],
+      ['wait'],
+    ],
+    ['@UseLock', () => defineMethod(UseLock(() => 'k', typo)), ['wait', 'backend'], ['signal', 'transaction']],
+    ['@Leader', () => defineMethod(Leader('k', typo)), ['lease', 'backend', 'disabled'], ['signal']],
+    [
+      'LockModule',
+      () => boot({}, { backend: memory(), transaction: true } as never),
+      ['wait', 'transactions', 'strict'],
+      ['onBusy', 'clock'],
+    ],
+    ['a Locker', () => new Locker(memory(), typo), ['wait', 'strict', 'clock'], ['onBusy', 'transactions']],
+  ])('lists the valid options of %s', async (_name, action, included, excluded) => {
+    const { message } = await catchError(action);
+    const listed = /Valid options: (.*)\.$/.exec(message)?.[1]?.split(', ');
+    expect(listed).toEqual(expect.arrayContaining(included));
+    expect(listed?.filter((name) => excluded.includes(name))).toEqual([]);
+  });
+
+  it.each<[string, (client: never) => unknown]>([
+    ['backend', (client) => boot({}, { backend: client })],
+    ['an entry of backends', (client) => boot({}, { backends: { default: client } })],
+    ['the backend of a Locker', (client) => new Locker(client)],
+  ])('points a Redis client as %s to redis(), and not to memory()', async (_name, action) => {
+    const { message } = await catchError(() => action(new Redis({ lazyConnect: true }) as never));
+    expect(message).toContain("`redis({ client })` from 'nestjs-locked/redis'");
+    expect(message).not.toContain('memory');
   });
 
   it('names the method when its options conflict with the module defaults', async () => {

@@ -4,6 +4,7 @@ import { Cron, CronExpression, Interval } from '@nestjs/schedule';
 import { Test } from '@nestjs/testing';
 import { Locked, LockModule, type LockModuleOptions, LockService, memory } from 'nestjs-locked';
 import { getShortestInterval } from '../../../lib/nest/schedule/method.schedule.js';
+import { wrapMethod } from './support.js';
 
 let warnings: string[];
 
@@ -43,8 +44,22 @@ describe('a subclass of a class with @Locked methods', () => {
     await boot(Unlocked);
     expect(warnings).toEqual([
       expect.stringMatching(
-        /^These methods override a @Locked method .* run without a lock: Unlocked\.pay\. Add @Locked/,
+        /^These methods override a @Locked method .* may run without a lock: Unlocked\.pay\. Add @Locked/,
       ),
+    ]);
+  });
+
+  it('advises against a second @Locked if another decorator may hide a call of super', async () => {
+    @Injectable()
+    class Traced extends Orders {
+      @wrapMethod
+      override pay(id: string): Promise<string> {
+        return super.pay(id);
+      }
+    }
+    await boot(Traced);
+    expect(warnings).toEqual([
+      expect.stringMatching(/may run without a lock: Traced\.pay\. .*only if it does not call the base method.*'tick'/),
     ]);
   });
 
