@@ -1,3 +1,4 @@
+import { ROUND_TRIP, type RoundTripMeter } from '../../core/backend/admission.js';
 import type { AcquireRequest, Busy, Hold, LockBackend, StoredHold } from '../../core/contract/backend.js';
 import { deadlineOf } from '../../core/contract/deadline.js';
 import { isLockError } from '../../core/contract/errors.js';
@@ -48,6 +49,8 @@ class CompareAndSwapBackend implements LockBackend {
   readonly maxTurns = MAX_TURNS;
   readonly ownsConnections: boolean;
   readonly marks: CompareAndSwapMarks;
+  /** Every key takes its own requests, so the core must limit a burst. */
+  readonly [ROUND_TRIP]: RoundTripMeter = { getLatestMs: () => this.#session?.client.roundTripMs ?? 0 };
   readonly #adapter: CompareAndSwapAdapter;
   readonly #settings: CompareAndSwapSettings;
   #session: Session | undefined;

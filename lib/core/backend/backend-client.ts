@@ -11,6 +11,7 @@ import {
 import { runWithoutCaller } from '../util/current-caller.js';
 import { OPERATION_TIMEOUT_MS } from '../contract/deadline.js';
 import type { TimerQueue } from '../util/timer-queue.js';
+import { Admission } from './admission.js';
 import { BackgroundWork } from './background-work.js';
 import type { KeyQueueRequest } from './key-queue-request.js';
 import type { MarkStore, ReadMark } from '../contract/marks.js';
@@ -49,6 +50,8 @@ export class BackendClient {
   /** The timeout of one request, in ms. Lease deadlines never depend on it. */
   readonly timeoutMs: number;
   readonly requestClock: RequestClock;
+  /** Only on a compare-and-swap backend. */
+  readonly admission: Admission | undefined;
   #closed = false;
   #remainingChecks: Promise<unknown> | undefined;
 
@@ -61,6 +64,7 @@ export class BackendClient {
     this.timeoutMs = operationTimeoutMs ?? OPERATION_TIMEOUT_MS;
     if (operationTimeoutMs !== undefined) backend.setOperationTimeout?.(operationTimeoutMs);
     this.requestClock = new RequestClock(clock, this.timeoutMs);
+    this.admission = Admission.createIfNeeded(backend, clock, this.requestClock, this.timeoutMs);
     this.background = new BackgroundWork(clock);
   }
 
@@ -108,6 +112,7 @@ export class BackendClient {
   /** Like {@link release}, but with callbacks instead of a promise. */
   releaseWithHandlers(key: string, hold: Hold, request: ReleaseRequest, handlers: CallHandlers<boolean>): void {
     const reply = this.#send(key, () => hold.release(request));
+    this.admission?.count(reply);
     this.#forwardReply('release', key, reply, handlers);
   }
 
@@ -226,11 +231,13 @@ export class BackendClient {
    */
   async renew(key: string, hold: Hold, leaseMs: number): Promise<number | false> {
     try {
-      return await this.#send(key, async () => {
+      const reply = this.#send(key, async () => {
         if (hold.renew) return await hold.renew(leaseMs);
         await this.backend.ping();
         return hold.deadline;
       });
+      this.admission?.count(reply);
+      return await reply;
     } catch (cause) {
       throw toLockError(this.backend.name, 'renew', key, cause);
     }

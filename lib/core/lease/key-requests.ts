@@ -1,4 +1,5 @@
 import { isOutage, LockBackendError, LockTimeoutError } from '../contract/errors.js';
+import type { AdmissionWait } from './admission-wait.js';
 import type { LockerContext } from './context.js';
 
 const unansweredTimeouts = new WeakSet<object>();
@@ -14,11 +15,21 @@ export class KeyRequests {
   #unansweredSince = Infinity;
   /** When the backend last replied, or this process last held the key. */
   #lastSeenAt = -Infinity;
+  #admissionWait: AdmissionWait | undefined;
 
   constructor(
     private readonly context: LockerContext,
     private readonly storeKey: string,
   ) {}
+
+  /** Set while admission has delayed the first request, and the backend has not replied to it. */
+  get admissionWait(): AdmissionWait | undefined {
+    return this.#admissionWait;
+  }
+
+  setAdmissionWait(wait: AdmissionWait | undefined): void {
+    this.#admissionWait = wait;
+  }
 
   recordRequest(at: number): void {
     this.#unansweredSince = Math.min(this.#unansweredSince, this.context.outages.onRequest(at));
@@ -57,7 +68,8 @@ export class KeyRequests {
   }
 
   /**
-   * Returns the error for a wait that began at `since` and has run out: an outage, or the result of `createTimeout`.
+   * Returns the error for a wait that began at `since` and has run out: an outage, an overload, or the result of
+   * `createTimeout`.
    *
    * @param wasSeenBusy whether the caller knows from an earlier local queue that the key was busy during its wait
    */
@@ -67,6 +79,7 @@ export class KeyRequests {
     createTimeout: () => E,
     wasSeenBusy = false,
   ): E | LockBackendError {
+    if (this.#admissionWait) return this.#admissionWait.createError();
     if (this.#unansweredSince === Infinity) return createTimeout();
     const { outages, backend } = this.context;
     const wasSeenHeld = this.#lastSeenAt >= since;

@@ -12,6 +12,7 @@ import {
   LockTimeoutError,
 } from '../contract/errors.js';
 import { Fifo, type FifoEntry } from '../util/fifo.js';
+import type { AdmissionWait } from './admission-wait.js';
 import type { Caller, WaitingCall } from './caller.js';
 import { KeyRequests } from './key-requests.js';
 import type { Settings } from '../contract/options.js';
@@ -123,7 +124,7 @@ export class WaiterList<Granted> {
     }
     this.#waiters.push(waiter);
     this.context.counts.waiting++;
-    this.#scheduleTimer(waiter.hardDeadline);
+    this.#scheduleTimer(this.#getHardDeadline(waiter));
     batch?.onQueued({
       suspend: () => this.#suspend(waiter),
       resume: () => this.#resume(waiter),
@@ -177,6 +178,8 @@ export class WaiterList<Granted> {
    * because the grace period is only for a reply that is in flight.
    */
   rejectOverdue(): void {
+    // These waiters were not waiting for that holder.
+    if (this.requests.admissionWait) return;
     for (let { head } = this; head && this.#isOverdue(head); { head } = this) {
       this.#reject(head, this.createBusyError(head.call, head.since));
       this.onWaiterLeft();
@@ -205,6 +208,12 @@ export class WaiterList<Granted> {
       waiter.capDeadline(until);
       this.#scheduleTimer(waiter.hardDeadline);
     }
+  }
+
+  /** Applies the deadlines of a wait for admission, or the usual ones again. */
+  setAdmissionWait(wait: AdmissionWait | undefined): void {
+    this.requests.setAdmissionWait(wait);
+    for (const waiter of this.#waiters) this.#scheduleTimer(this.#getHardDeadline(waiter));
   }
 
   /** @param since when the call began to wait for this key */
@@ -258,6 +267,10 @@ export class WaiterList<Granted> {
     if (this.size === 0) this.#clearTimer();
   }
 
+  #getHardDeadline(waiter: Waiter<Granted>): number {
+    return this.requests.admissionWait?.getHardDeadline(waiter) ?? waiter.hardDeadline;
+  }
+
   #scheduleTimer(at: number): void {
     if (at >= this.#timerAt || at === Infinity) return;
     this.#clearTimer();
@@ -278,7 +291,8 @@ export class WaiterList<Granted> {
     this.#clearTimer();
     let hasRejected = false;
     for (const waiter of [...this.#waiters]) {
-      if (waiter.hardDeadline > now) this.#scheduleTimer(waiter.hardDeadline);
+      const hardDeadline = this.#getHardDeadline(waiter);
+      if (hardDeadline > now) this.#scheduleTimer(hardDeadline);
       else {
         const createTimeout = (): Error => this.createBusyError(waiter.call, waiter.since);
         this.#reject(waiter, this.requests.explainExpiry(waiter.since, now, createTimeout));

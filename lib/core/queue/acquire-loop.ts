@@ -13,6 +13,7 @@ import type { Settings } from '../contract/options.js';
 import { TIMEOUT_SHARES } from '../contract/timeout-shares.js';
 import type { Waiter, WaiterList } from '../lease/waiter-list.js';
 import { jittered } from '../util/retry.js';
+import { FirstRequest } from './first-request.js';
 
 /** The delay before a retry after a transient backend error. */
 const RETRY_DELAY_MS = 50;
@@ -52,6 +53,7 @@ interface Attempt extends ClockReading {
  *
  * Invariants:
  * - The loop waits for one request at a time.
+ * - Only the first request waits for admission, because a later one may have a grant or a queue entry that expires.
  * - A waiter with `wait: 0` never waits for a request that blocks, or for a delay that began for another waiter.
  * - Retries reuse the owner ID, so a request whose reply was lost cannot create a second grant. The ID changes only
  *   when its grant is released or its queue entry is cancelled.
@@ -77,6 +79,8 @@ export class AcquireLoop<Granted> {
   /** The RequestClock's blocked time when the most recent attempt began. */
   #blockedAtAttemptMs = 0;
   #repeatsAfterBlock = 0;
+  /** Set on a backend with admission. */
+  #firstRequest: FirstRequest<Granted> | undefined;
 
   constructor(
     private readonly context: LockerContext,
@@ -119,10 +123,35 @@ export class AcquireLoop<Granted> {
     this.#endDelay?.();
   }
 
+  /** Makes the first attempt as soon as the backend has room for it. */
+  attemptWhenAdmitted(now: number): void {
+    const { client, clock } = this.context;
+    const { head } = this.waiters;
+    if (!client.admission || !head) {
+      this.attempt(now);
+      return;
+    }
+    this.#firstRequest ??= new FirstRequest(this.context, client.admission, this.storeKey, this.waiters);
+    if (this.#firstRequest.tryAdmit(head.call)) {
+      this.attempt(now);
+      return;
+    }
+    const cancellation = (this.#cancellation = new LazyAbort());
+    this.#firstRequest.waitForAdmission(head.call, cancellation.signal).then(
+      () => this.attempt(clock.mono()),
+      (error: unknown) => {
+        // All waiters have left, but a new one may have arrived since.
+        if (cancellation.aborted) this.attemptWhenAdmitted(clock.mono());
+        else this.#fail(error);
+      },
+    );
+  }
+
   /** Makes the next attempt, or ends the loop if no waiter is left. */
   attempt(now: number, wasLate = false): void {
     const { head } = this.waiters;
     if (!head) {
+      this.#firstRequest?.endWithoutReply();
       // A failed attempt may still have been granted, and a wait marker or queue entry may remain.
       if (this.#failingSince !== undefined || this.#isRegisteredAsWaiter) this.#abandon();
       this.listener.onLoopEnded(undefined);
@@ -192,6 +221,7 @@ export class AcquireLoop<Granted> {
   }
 
   #recordReply(now: number): void {
+    this.#firstRequest?.endWithReply();
     this.#isAwaitingReply = false;
     this.#hasReachedBackend = true;
     this.waiters.requests.recordReply(now);
@@ -249,6 +279,7 @@ export class AcquireLoop<Granted> {
   }
 
   #fail(error: unknown): void {
+    this.#firstRequest?.endWithoutReply(error);
     this.#abandon();
     this.listener.onLoopFailed(error);
   }

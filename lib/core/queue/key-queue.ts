@@ -136,7 +136,9 @@ export abstract class KeyQueue implements AcquireLoopListener {
     }
     const now = this.context.clock.mono();
     this.#acquireLoop = new AcquireLoop(this.context, this.storeKey, this.waiters, this, now, queuedOwner);
-    this.#acquireLoop.attempt(now);
+    // A request that follows a release shares its write, so a key that is in use does not wait behind a burst.
+    if (this.#releasesInFlight > 0) this.#acquireLoop.attempt(now);
+    else this.#acquireLoop.attemptWhenAdmitted(now);
   }
 
   /** Call after a local handover. A running acquire loop may have been waiting on behalf of the waiter that was served. */

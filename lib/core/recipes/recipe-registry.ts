@@ -49,7 +49,7 @@ export class RecipeRegistry {
     if (job) {
       job.redefine(definition);
     } else {
-      const throttles = (this.#jobThrottles ??= createJobThrottles(this.context.client.backend.marks));
+      const throttles = (this.#jobThrottles ??= createJobThrottles(this.context));
       job = new Job(this.context, this.locker, storeKey, settings.label, definition, throttles, (removed) => {
         if (this.#jobs.get(storeKey) === removed) this.#jobs.delete(storeKey);
       });

@@ -16,7 +16,7 @@ import type { Claim, ClaimOptions, ConditionalClaimResult, ReleaseClaimOptions }
 import { encodeOwner, parseIfToken, toClaim, toClaimKey } from './claim.record.js';
 import { type Decision, type Grant, type GrantSnapshot, GrantStore } from './grant-store.js';
 import { KeyOverlapCheck } from './key-overlap.check.js';
-import { RequestLimiter } from './request-limiter.js';
+import { createClaimLimit, type LimitRequest } from './request-limit.js';
 
 /** The minimum rejects most numbers that were meant as seconds. */
 const TTL_BOUNDS = { min: 1_000, max: 365 * 24 * 60 * 60 * 1000 };
@@ -34,9 +34,9 @@ export class Claims {
   readonly overlap: KeyOverlapCheck;
   readonly #grants: GrantStore;
   /** A change keeps its slot from its read to its write, because the `ttl` counts from the read. */
-  readonly #limiter: RequestLimiter;
-  /** A separate limiter, so that list pages do not delay renewals. */
-  readonly #listLimiter: RequestLimiter;
+  readonly #limit: LimitRequest;
+  /** A separate limit, so that list pages do not delay renewals. */
+  readonly #listLimit: LimitRequest;
   readonly #backend: string;
   readonly #releases = new Set<Promise<unknown>>();
 
@@ -46,9 +46,9 @@ export class Claims {
     private readonly defaults: Settings,
     private readonly escaping: EscapingCheck,
   ) {
-    this.#limiter = new RequestLimiter(client, clock);
-    this.#listLimiter = new RequestLimiter(client, clock);
-    this.overlap = new KeyOverlapCheck((key) => this.#limiter.run(key, () => client.inspect(key)));
+    this.#limit = createClaimLimit(client, clock);
+    this.#listLimit = createClaimLimit(client, clock);
+    this.overlap = new KeyOverlapCheck((key) => this.#limit(key, () => client.inspect(key)));
     this.#backend = client.backend.name;
     this.#grants = new GrantStore({
       read: (key) => client.readMark(key),
@@ -83,22 +83,22 @@ export class Claims {
     assertKnownOptions(options, ['ifToken', 'namespace']);
     const { fullKey, claimKey } = this.#useKey(key, { namespace: options.namespace });
     const [storedOwner, ifToken] = [encodeOwner(owner), parseIfToken(options)];
-    const release = this.#limiter.run(claimKey, () => this.#grants.release(claimKey, storedOwner, ifToken));
+    const release = this.#limit(claimKey, () => this.#grants.release(claimKey, storedOwner, ifToken));
     this.#releases.add(release);
     const wasHeld = await release.finally(() => this.#releases.delete(release));
     if (wasHeld === undefined) throw this.#createContentionError(fullKey);
     return wasHeld;
   }
 
-  async get(key: string, scope: KeyScope, limiter = this.#limiter): Promise<Claim | undefined> {
+  async get(key: string, scope: KeyScope, limit = this.#limit): Promise<Claim | undefined> {
     const { claimKey } = this.#useKey(key, scope);
-    const { active } = await limiter.run(claimKey, () => this.#grants.read(claimKey));
+    const { active } = await limit(claimKey, () => this.#grants.read(claimKey));
     return active && toClaim(key, claimKey, this.#backend, active);
   }
 
   async getMany(keys: readonly string[], scope: KeyScope): Promise<(Claim | undefined)[]> {
     if (!Array.isArray(keys)) throw new LockUsageError('getClaims() needs an array of keys. For one, use getClaim().');
-    return await mapConcurrently(keys, READ_CONCURRENCY, (key: string) => this.get(key, scope, this.#listLimiter));
+    return await mapConcurrently(keys, READ_CONCURRENCY, (key: string) => this.get(key, scope, this.#listLimit));
   }
 
   /**
@@ -123,7 +123,7 @@ export class Claims {
     claimKey: string,
     decide: (snapshot: GrantSnapshot, changeCount: number) => Decision<T>,
   ): Promise<Update<T>> {
-    return this.#limiter.run(claimKey, async () => {
+    return this.#limit(claimKey, async () => {
       const startedAt = this.clock.mono();
       let backendTime = 0;
       const result = await this.#grants.update(claimKey, (snapshot, changeCount) => {

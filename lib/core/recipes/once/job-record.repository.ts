@@ -1,7 +1,8 @@
+import type { RequestLimiter } from '../../backend/request-limiter.js';
 import { warnAboutReservedSuffix } from '../../diagnostics/reserved-suffix.js';
 import type { LockerContext } from '../../lease/context.js';
 import { type JobRecord, parseJobRecord, serializeJobRecord } from './job-record.js';
-import type { JobThrottle } from './job-throttle.js';
+import { runOrBypass } from './job-throttle.js';
 
 /** A job record as it was read from the backend. */
 export interface JobRecordSnapshot {
@@ -16,7 +17,7 @@ interface RetryOptions {
   /** The label under which a failed attempt is reported. */
   readonly label: string;
   readonly keepMs?: number | undefined;
-  readonly throttle?: JobThrottle | undefined;
+  readonly throttle?: RequestLimiter | undefined;
   /** Lifts the throttle, because a shutdown has little time to record the ends of runs. */
   readonly stopSignal?: AbortSignal | undefined;
 }
@@ -56,7 +57,7 @@ export class JobRecordRepository {
   ): Promise<boolean> {
     const { background } = this.context.client;
     const send = async (): Promise<boolean> => (await this.replace(expected, record, keepMs)) !== undefined;
-    const attempt = throttle ? () => throttle.runOrBypass(send, stopSignal) : send;
+    const attempt = throttle ? () => runOrBypass(throttle, send, stopSignal) : send;
     const report = (error: unknown): void => this.context.telemetry.backgroundError(label, error);
     return await background.track(background.retryUntilClosed(attempt, report));
   }

@@ -31,5 +31,7 @@ export function retryThrottled<T>(
   attempt: () => Promise<T>,
   { holdsLock = false } = {},
 ): Promise<T | undefined> {
-  return retryLoop.retry(() => throttles.starts.run(attempt, { holdsLock, signal }));
+  // A job that holds its lock goes first. Otherwise every job would hold a lease, and block `runNow()`, while it waits.
+  const priority = holdsLock ? 1 : 0;
+  return retryLoop.retry(() => throttles.starts.run(attempt, { priority, signal }));
 }

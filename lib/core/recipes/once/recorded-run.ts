@@ -1,12 +1,12 @@
 // The steps that scheduled runs, forced runs and `once()` share, from the start of a run to the release of its lock.
 
+import type { RequestLimiter } from '../../backend/request-limiter.js';
 import { LockLostError } from '../../contract/errors.js';
 import type { HeldLease } from '../../lease/held-lease.js';
 import { warnOnce } from '../../util/warn.js';
 import type { CallbackResult } from './job-callback.js';
 import { type JobRecord, serializeJobRecord } from './job-record.js';
 import type { JobRuntime } from './job-runtime.js';
-import type { JobThrottle } from './job-throttle.js';
 import { decideRunEnd, type RunEnd, type RunKind } from './run-end.js';
 import { isTickCommitted } from './tick-fence.js';
 
@@ -22,7 +22,7 @@ export interface RecordedRun {
   /** The time to live of the settled record. Default: unlimited. */
   readonly keepMs?: number | undefined;
   /** Throttles the write that ends the run. */
-  readonly throttle?: JobThrottle;
+  readonly throttle?: RequestLimiter;
   readonly callback: () => Promise<CallbackResult>;
 }
 

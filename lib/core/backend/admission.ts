@@ -1,0 +1,125 @@
+/*
+ * Decides how many requests a compare-and-swap backend gets at once. Each key takes its own requests there, so a burst
+ * would otherwise queue in the driver, where the requests time out and the renewals wait behind their retries.
+ *
+ * Only the first request for a key waits. Renewals and releases never do, but they take up slots, so that no new work
+ * starts while they fall behind.
+ *
+ * A fixed limit would be too low for a distant server, so the limit follows the round trip. While requests wait, it
+ * doubles with each round of quick replies, and halves with each round of slow ones. Otherwise it returns to its minimum.
+ */
+
+import type { LockBackend } from '../contract/backend.js';
+import { OPERATION_TIMEOUT_MS } from '../contract/deadline.js';
+import { isOutage } from '../contract/errors.js';
+import type { Clock } from '../util/clock.js';
+import type { RequestClock } from './request-clock.js';
+import { RequestLimiter, type WaitOptions } from './request-limiter.js';
+
+/**
+ * The key of the {@link RoundTripMeter} of a backend that needs admission. It is a property, because NestJS may inject a
+ * backend as a Proxy, and a registered symbol, because the backend may come from another copy of this package.
+ */
+export const ROUND_TRIP = Symbol.for('nestjs-locked:round-trip');
+
+export interface RoundTripMeter {
+  /** How long the latest single request to the server took. An operation on a key can take several. */
+  getLatestMs(): number;
+}
+
+const MIN_LIMIT = 32;
+/**
+ * A reply is quick if other requests have delayed it by less than `queueing`, and it took less than `total`. Both are
+ * shares of the operation timeout. They are small, because the limit doubles once more before slow replies arrive.
+ */
+const QUICK_REPLY = { queueing: 1 / 10, total: 1 / 3 };
+
+export class Admission {
+  readonly #limiter: RequestLimiter;
+  /** The round trip without a burst. */
+  #baseRoundTripMs = Infinity;
+  /** Since when requests have been in flight without any reply, in monotonic time minus the blocked time. */
+  #silentSince = 0;
+
+  private constructor(
+    private readonly meter: RoundTripMeter,
+    private readonly clock: Clock,
+    private readonly requestClock: RequestClock,
+    private readonly timeoutMs: number,
+  ) {
+    this.#limiter = new RequestLimiter(clock, MIN_LIMIT);
+  }
+
+  static createIfNeeded(
+    backend: LockBackend & { readonly [ROUND_TRIP]?: RoundTripMeter },
+    clock: Clock,
+    requestClock: RequestClock,
+    timeoutMs: number,
+  ): Admission | undefined {
+    const meter = backend[ROUND_TRIP];
+    return meter && new Admission(meter, clock, requestClock, timeoutMs);
+  }
+
+  /** Takes a slot if one is free. Each slot must be given back with one of the `leave` methods. */
+  tryEnter(): boolean {
+    if (this.#limiter.isFull) return false;
+    this.#enter();
+    return true;
+  }
+
+  /** Waits for a slot after {@link tryEnter} has found none. */
+  waitToEnter(options: WaitOptions): Promise<void> {
+    return this.#limiter.waitToEnter(options);
+  }
+
+  /** Takes up a slot for a request that must not wait. */
+  count(reply: Promise<unknown>): void {
+    this.#enter();
+    reply.then(
+      () => this.leaveAfterReply(),
+      (error: unknown) => this.leaveWithoutReply(error),
+    );
+  }
+
+  leaveAfterReply(): void {
+    const { limit, runningCount, hasWaiting } = this.#limiter;
+    const roundTripMs = this.meter.getLatestMs();
+    // The base must also be able to rise, for example after a failover to another region.
+    const isLightlyLoaded = limit === MIN_LIMIT && runningCount <= MIN_LIMIT;
+    this.#baseRoundTripMs = isLightlyLoaded ? roundTripMs : Math.min(this.#baseRoundTripMs, roundTripMs);
+    this.#silentSince = this.#getResponsiveTime();
+    if (!hasWaiting) this.#leave(limit - 1);
+    else if (this.#isQuick(roundTripMs)) this.#leave(limit + 1);
+    else this.#leave(limit - 1 / 2);
+  }
+
+  /**
+   * During an outage, a failure also fails the requests that have waited for an operation timeout. Otherwise their
+   * callers would learn of it only at the end of their `wait`.
+   */
+  leaveWithoutReply(error: unknown): void {
+    const isSilent = this.#getResponsiveTime() - this.#silentSince >= this.timeoutMs;
+    if (isSilent && isOutage(error)) this.#limiter.rejectOverdue(this.timeoutMs, error);
+    this.#leave(this.#limiter.limit - 1);
+  }
+
+  #enter(): void {
+    if (this.#limiter.runningCount === 0) this.#silentSince = this.#getResponsiveTime();
+    this.#limiter.enter();
+  }
+
+  #leave(newLimit: number): void {
+    this.#limiter.leave(Math.max(MIN_LIMIT, newLimit));
+  }
+
+  #isQuick(roundTripMs: number): boolean {
+    // A longer timeout does not make the leases longer, whose renewals wait in the same queue.
+    const maxQueueingMs = QUICK_REPLY.queueing * Math.min(this.timeoutMs, OPERATION_TIMEOUT_MS);
+    return roundTripMs - this.#baseRoundTripMs < maxQueueingMs && roundTripMs < QUICK_REPLY.total * this.timeoutMs;
+  }
+
+  #getResponsiveTime(): number {
+    const now = this.clock.mono();
+    return now - this.requestClock.getBlockedMs(now);
+  }
+}

@@ -1,0 +1,77 @@
+import type { Admission } from '../backend/admission.js';
+import { AdmissionWait, recordDelayedAdmission, wasDelayedByAdmission } from '../lease/admission-wait.js';
+import type { Caller } from '../lease/caller.js';
+import type { LockerContext } from '../lease/context.js';
+import type { WaiterList } from '../lease/waiter-list.js';
+
+/** A caller that holds more keys than this gets no higher priority. */
+const MAX_HOLDER_PRIORITY = 2;
+
+/** Takes an acquire loop through admission. The loop keeps its slot, also for retries, until the backend first replies. */
+export class FirstRequest<Granted> {
+  #hasSlot = false;
+
+  constructor(
+    private readonly context: LockerContext,
+    private readonly admission: Admission,
+    private readonly storeKey: string,
+    private readonly waiters: WaiterList<Granted>,
+  ) {}
+
+  /** @param call the first waiter's call */
+  tryAdmit(call: Caller): boolean {
+    if (!this.admission.tryEnter()) return false;
+    this.#hasSlot = true;
+    if (wasDelayedByAdmission(call)) this.#beginPhase('admitted');
+    else this.#restoreDeadlines();
+    return true;
+  }
+
+  /** @throws the reason of `signal`, or LockBackendError during an outage */
+  async waitForAdmission(call: Caller, signal: AbortSignal): Promise<void> {
+    const wait = this.#beginPhase('waiting');
+    const priority = getPriority(call);
+    await this.admission.waitToEnter({ priority, signal, createOverdueError: (cause) => wait.createError(cause) });
+    this.#hasSlot = true;
+    const now = this.context.clock.mono();
+    for (const waiter of this.waiters.toArray()) recordDelayedAdmission(waiter.call, now);
+    this.#beginPhase('admitted');
+  }
+
+  /** Does nothing after the first call of an `end` method. */
+  endWithReply(): void {
+    if (this.#hasSlot) this.admission.leaveAfterReply();
+    this.#end();
+  }
+
+  /** @param error why the loop has failed, unless its waiters have left */
+  endWithoutReply(error?: unknown): void {
+    if (this.#hasSlot) this.admission.leaveWithoutReply(error);
+    this.#end();
+  }
+
+  #end(): void {
+    this.#hasSlot = false;
+    this.#restoreDeadlines();
+  }
+
+  #beginPhase(phase: 'waiting' | 'admitted'): AdmissionWait {
+    const wait = new AdmissionWait(this.context, this.storeKey, phase);
+    this.waiters.setAdmissionWait(wait);
+    return wait;
+  }
+
+  #restoreDeadlines(): void {
+    if (this.waiters.requests.admissionWait) this.waiters.setAdmissionWait(undefined);
+  }
+}
+
+/**
+ * Jobs and leaders go first, because the ticks that pass while a job waits are merged into one run. Callers that hold
+ * other keys come next. Otherwise a burst of nested calls would hold and renew all its outer keys before any call ends.
+ */
+function getPriority(call: Caller): number {
+  const { role } = call.settings;
+  if (role === 'job' || role === 'leader') return MAX_HOLDER_PRIORITY + 1;
+  return Math.min(call.getHeldKeys().length, MAX_HOLDER_PRIORITY);
+}
