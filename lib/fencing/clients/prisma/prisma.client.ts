@@ -1,6 +1,8 @@
 import { setImmediate } from 'node:timers/promises';
 import { LockUsageError } from '../../../core/contract/errors.js';
 import { runWithoutCaller } from '../../../core/util/current-caller.js';
+import type { Method } from '../../../core/util/intercept.js';
+import { isObject } from '../../../core/util/is-object.js';
 import { withHooks } from '../../transaction/client/client-adapter.js';
 import {
   asClient,
@@ -46,6 +48,17 @@ function queryPrisma(tx: unknown, sql: string): Promise<unknown> {
   return sendUntilRun(async () => {
     await setImmediate();
     // A client that joins transactions must not take this for a query of the application.
-    return await runWithoutCaller(async () => await (tx as Methods<'$queryRawUnsafe'>).$queryRawUnsafe(sql));
+    return await runWithoutCaller(async () => await findRawQuery(tx).call(tx, sql));
   });
+}
+
+/**
+ * Returns Prisma's own `$queryRawUnsafe()`. A `tx` inherits a test's stub on the client or its class, which must not
+ * answer the fencing check. A mock of the whole client has only its own method.
+ */
+function findRawQuery(tx: unknown): Method {
+  let owner = tx;
+  for (let object: unknown = getRoot(tx); isObject(object); object = Object.getPrototypeOf(object))
+    if (Object.hasOwn(object, '$queryRawUnsafe')) owner = object;
+  return (owner as Methods<'$queryRawUnsafe'>).$queryRawUnsafe;
 }
