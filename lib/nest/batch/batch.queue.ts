@@ -15,6 +15,7 @@ export class WaitingCall implements BatchMember, FifoEntry<WaitingCall> {
   /** The outcome of the holder, if that has served this call. */
   servedWith: PromiseSettledResult<unknown> | undefined;
   #group: Fifo<WaitingCall> | undefined;
+  #deadlocks = 0;
 
   constructor(
     private readonly groups: Groups,
@@ -29,6 +30,20 @@ export class WaitingCall implements BatchMember, FifoEntry<WaitingCall> {
       (call.#group = group).unshift(call);
       call.place?.resume();
     }
+  }
+
+  /** Lets suspended calls wait again, in their order, each for a run of its own. */
+  static resumeSingly(calls: readonly WaitingCall[]): void {
+    for (const call of calls.toReversed()) WaitingCall.resume([call]);
+  }
+
+  /** The number of its runs that have ended in a deadlock. */
+  get deadlocks(): number {
+    return this.#deadlocks;
+  }
+
+  countDeadlock(): void {
+    this.#deadlocks++;
   }
 
   onQueued(place: QueuePlace): void {

@@ -3,7 +3,8 @@
  *
  * It takes matching waiters along once its transaction has begun, and runs the method with the items of all. After a
  * certain rollback, it returns the second half of the calls to the queue and runs again, until the run commits or only
- * its own call is left. After any other failure nothing repeats, because the items may be stored.
+ * its own call is left. After their second deadlock, it returns all the other calls, which then run singly. After any other
+ * failure nothing repeats, because the items may be stored.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -15,6 +16,10 @@ import type { TransactionalCall } from '../invocation/transactional.call.js';
 import type { LockedMethod } from '../metadata/method.description.js';
 import { readProperties } from './batch.items.js';
 import { WaitingCall } from './batch.queue.js';
+import { isDeadlock } from './is-deadlock.js';
+
+/** The halves of a run tend to deadlock too, and PostgreSQL takes a second to find each deadlock. */
+const MAX_DEADLOCKS = 2;
 
 export class BatchRun {
   /** The calls that the holder has taken along. */
@@ -41,9 +46,15 @@ export class BatchRun {
     return this.holder.results;
   }
 
+  /** While the runs of other keys still deadlock, the server may abort a single call that only waits between them. */
+  get #mayRepeatAlone(): boolean {
+    return this.holder.deadlocks > 0 && this.holder.deadlocks <= MAX_DEADLOCKS;
+  }
+
   async #repeat(lease: InternalLease, error: unknown): Promise<unknown> {
     const { unit, result, before } = this.#attempt;
-    if (!this.others?.length || !unit || result === 'invalid' || error instanceof StaleTokenError) throw error;
+    if (!this.others || !unit || result === 'invalid' || error instanceof StaleTokenError) throw error;
+    if (this.others.length === 0 && !(this.#mayRepeatAlone && isDeadlock(error))) throw error;
     const answers = await Promise.allSettled(this.holder.rollbackChecks.splice(0).map(async (check) => await check()));
     // Fake locks add no check.
     const isCertain = answers.length > 0 && answers.every((answer) => answer.status === 'fulfilled' && answer.value);
@@ -54,7 +65,9 @@ export class BatchRun {
       const message = `The items of ${this.locked.name} have changed, as they do in save() and insert(), so its failed run cannot repeat. Pass plain data, and change only copies.`;
       throw new LockUsageError(message, { cause: error });
     }
-    WaitingCall.resume(this.others.splice(this.others.length >> 1));
+    if (isDeadlock(error)) for (const call of [this.holder, ...this.others]) call.countDeadlock();
+    if (this.holder.deadlocks >= MAX_DEADLOCKS) WaitingCall.resumeSingly(this.others.splice(0));
+    else WaitingCall.resume(this.others.splice(this.others.length >> 1));
     return await this.execute(lease);
   }
 
@@ -64,7 +77,8 @@ export class BatchRun {
     this.others ??= lease.isSafe ? this.holder.takeAlong(rule.batch as number) : [];
     const items = Object.freeze(this.#listItems());
     lease.observedCall?.onBatchStarted(items.length);
-    this.#attempt = { unit: UnitOfWork.current(), before: this.others.length > 0 ? readProperties(items) : [] };
+    const mayRepeat = this.others.length > 0 || this.#mayRepeatAlone;
+    this.#attempt = { unit: UnitOfWork.current(), before: mayRepeat ? readProperties(items) : [] };
     const results = await this.invoke(items);
     if (!Array.isArray(results) || results.length !== items.length) {
       this.#attempt.result = 'invalid';

@@ -47,6 +47,31 @@ describe('a bad item', () => {
   });
 });
 
+describe('a deadlock', () => {
+  const deadlock = () => query("DO $$ BEGIN RAISE 'deadlock detected' USING ERRCODE = '40P01'; END $$");
+
+  it('only halves the run if it is the first', async () => {
+    const { shop, sellEach } = await start();
+    shop.during = (items) => (items.length === 4 ? deadlock() : undefined);
+    await sellEach('a b c d');
+    expect([shop.runs, await stored()]).toEqual([['abcd', 'ab', 'cd'], 'abcd']);
+  });
+
+  it('repeats a single call of a deadlocked run, until its fourth', async () => {
+    const { shop, sellEach } = await start();
+    const isVictim = (run: string) => run === 'c' || (run === 'b' && shop.runs.at(-2) !== 'b');
+    shop.during = (items) => (items.length > 1 || isVictim(items[0]!) ? deadlock() : undefined);
+    expect(await sellEach('a b c d')).toEqual([['A'], ['B'], '40P01', ['D']]);
+    expect([shop.runs, await stored()]).toEqual([['abcd', 'ab', 'a', 'b', 'b', 'cd', 'c', 'c', 'd'], 'abd']);
+  });
+
+  it('fails a call that has never shared a run', async () => {
+    const { shop, sellEach } = await start();
+    shop.during = deadlock;
+    expect([await sellEach('a'), shop.runs]).toEqual([['40P01'], ['a']]);
+  });
+});
+
 describe('a call that was taken along', () => {
   /** Starts two calls whose run outlasts their wait. A later waiter's timeout shows when that has passed. */
   async function outlastWait(bad: string) {

@@ -32,6 +32,34 @@ async function expectBadItem(context: Context, step: () => unknown, error: objec
   await expectOnlyThirdFailed(context, teller, await depositTogether(teller, step), error);
 }
 
+/** With this trigger, writing a negative balance gives the server's error for a deadlock, without a wait. */
+const MYSQL_TRIGGER = {
+  create: `CREATE TRIGGER deadlock BEFORE UPDATE ON accounts FOR EACH ROW
+    IF NEW.balance < 0 THEN SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213, MESSAGE_TEXT = 'Deadlock found'; END IF`,
+  drop: 'DROP TRIGGER deadlock',
+};
+const POSTGRES_TRIGGER = {
+  create: `CREATE FUNCTION deadlock() RETURNS trigger LANGUAGE plpgsql
+      AS $$ BEGIN RAISE 'deadlock detected' USING ERRCODE = '40P01'; END $$;
+    CREATE TRIGGER deadlock BEFORE UPDATE ON accounts FOR EACH ROW WHEN (NEW.balance < 0) EXECUTE FUNCTION deadlock()`,
+  drop: 'DROP FUNCTION deadlock CASCADE',
+};
+
+/** Makes eight calls at once. Each run with more than one of them fails in `deadlock`. */
+async function expectSingleRuns(context: SqlContext, deadlock: () => Promise<unknown>): Promise<void> {
+  const { database } = context;
+  const trigger = database.engine === 'postgres' ? POSTGRES_TRIGGER : MYSQL_TRIGGER;
+  const teller = await startTeller(context);
+  const step = () => teller.runs.at(-1)!.length > 1 && deadlock();
+  await database.query(trigger.create);
+  const calls = [1, 2, 3, 4, 5, 6, 7, 8].map((amount) => teller.deposit([{ amount, step }]));
+  await Promise.allSettled(calls);
+  await database.query(trigger.drop);
+  await Promise.all(calls);
+  expect(teller.runs.map((run) => run.join('')).join(' ')).toBe('12345678 1234 1 2 3 4 5678 5 6 7 8');
+  expect(await database.balances()).toEqual([136, 100, 100]);
+}
+
 export const BATCH_RULES = {
   'fails only the call of an item for which the method throws': (context) => expectBadItem(context, decline, DECLINED),
 
@@ -46,6 +74,14 @@ export const SQL_BATCH_RULES = {
     expectBadItem(context, () => context.client.write(2, null as never), {
       message: expect.stringMatching(/null|missing|update "?`?accounts/i),
     }),
+
+  'runs calls singly after their second deadlock in a write or flush': (context) =>
+    expectSingleRuns(context, () => context.client.write(2, -1)),
+
+  'runs calls singly after their second deadlock in raw SQL': (context) => {
+    const { client } = context;
+    return expectSingleRuns(context, () => client.query(client.current(), 'UPDATE accounts SET balance = -1'));
+  },
 } satisfies Rules<SqlContext>;
 
 export const POSTGRES_BATCH_RULES = {
