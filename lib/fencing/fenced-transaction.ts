@@ -80,6 +80,7 @@ export async function fencedTransaction<Tx, T>(
     attempt.tx = tx;
     attempt.unit = new UnitOfWork(lease, { client: client.client, table: options.table });
     attempt.unit.queries = queries;
+    if ('query' in client) attempt.unit.keepAliveWith((sql) => client.query(tx, sql));
     attempt.unit.aroundMethod = getHooks(client).aroundMethod?.bind(undefined, tx as object);
     return clientScopes.run(client.client, tx, () => work(tx), attempt.unit);
   };

@@ -1,12 +1,19 @@
+import { ContextSlot } from '../../../core/util/context-slot.js';
 import { warn } from '../../../core/util/warn.js';
 
 const CALLS_BEFORE_WARNING = 10;
 
 const usedTransactions = new WeakSet<object>();
+const isOwnStatement = new ContextSlot<true>();
 
 /** Records that the application has asked for the transaction, or has sent a statement in it. */
 export function markUsed(tx: unknown): void {
-  usedTransactions.add(Object(tx) as object);
+  if (!isOwnStatement.getStore()) usedTransactions.add(Object(tx) as object);
+}
+
+/** Sends a statement of this library while the application's callback is running, without counting it as a use. */
+export function runWithoutUse<T>(send: () => T): T {
+  return isOwnStatement.run(true, send);
 }
 
 /** Warns about a method that never uses its transaction, because its queries then run on the application's client. */

@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type INestApplicationContext, Injectable } from '@nestjs/common';
 import { Locked, memory } from 'nestjs-locked';
 import { captureWarnings } from '../../../support/capture-warnings.js';
@@ -43,6 +44,21 @@ it('a method that never uses its transaction causes one warning, at the tenth ca
     await withdraw(times);
     expect(warnings).toEqual([expect.stringMatching(/Bank\.withdraw.* without using/)]);
   }
+});
+
+it('the trivial query at the start of a turn is no use of the transaction', async () => {
+  class Teller {
+    @Locked('account:1', { transaction: true })
+    async serve(work: Work): Promise<void> {
+      await work();
+    }
+  }
+  client = await openClient('Knex', database.url, 2);
+  app = await boot({ providers: [Teller] }, { backend: memory(), lease: '5s', transactions: client.transactions });
+  const teller = app.get(Teller);
+  await teller.serve(() => Promise.all([teller.serve(() => sleep(600)), teller.serve(() => undefined)]));
+  for (let i = 0; i < 9; i++) await teller.serve(() => undefined);
+  expect(warnings).toEqual([expect.stringMatching(/Teller\.serve.* without using/)]);
 });
 
 it('a method that usually returns early causes no warning', async () => {
