@@ -48,6 +48,7 @@ const OTHERS = {
   curator: (spec) => spec.imports('client-programs'),
   chromium: (spec) => spec.allowsLarge(/dashboard-page/) && spec.imports('launch-chromium'),
   mysql: (spec) => spec.allowsLarge(/mysql-8/) && spec.imports('mysql-server'),
+  valkey: (spec) => spec.allowsLarge(/valkey/) && spec.imports('valkey'),
   kafka: (spec) => spec.allowsLarge(/kafka/) && spec.imports('kafka'),
   'rabbitmq-4': (spec) => spec.isFullRun && spec.mentions(/'conda-forge'/),
   'node-24': (spec) =>

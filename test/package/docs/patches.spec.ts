@@ -16,6 +16,7 @@ const OWN_OBJECTS: readonly string[] = [
   'joined.client *',
   'joined.runner *',
   'lock-error-to-http *',
+  'master.shortcut resolveMaster',
   'mongodb.source db',
   'mysql.dialect onConnectError',
   'non-http-error *',

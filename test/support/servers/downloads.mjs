@@ -18,6 +18,7 @@ const fromMavenCentral = (pom) => ({
 export const DOWNLOADS = {
   mysql: fromCondaForge('mysql-server=8'),
   mongodb: fromCondaForge('mongodb=8'),
+  valkey: fromCondaForge('valkey-server=9'),
   'rabbitmq-4': fromCondaForge('rabbitmq-server=4.2'),
   cassandra: fromMavenCentral('test/support/servers/cassandra.pom.xml'),
   kafka: fromMavenCentral('test/support/brokers/kafka.pom.xml'),

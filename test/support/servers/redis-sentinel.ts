@@ -1,5 +1,5 @@
 import { pollUntil } from '../timing/poll-until.js';
-import { ADMIN, LOCKER, startRedis, type RedisServer } from './redis-server.js';
+import { ADMIN, LOCKER, startRedis, type RedisProgram, type RedisServer } from './redis-server.js';
 import { SentinelServer } from './sentinel-server.js';
 import { stopOnFailure, startTogether, stopAll } from './start-together.js';
 
@@ -19,7 +19,15 @@ const SETTINGS = {
   'repl-diskless-sync-delay': '0',
 };
 
-/** A master and its replica, monitored by three Sentinels with a quorum of two. */
+export interface DeploymentOptions {
+  /** Default: 1. */
+  readonly replicas?: number;
+  /** Whether the Sentinels announce the servers as `localhost` instead of by their IP address. */
+  readonly announcesHostnames?: boolean;
+  readonly program?: RedisProgram;
+}
+
+/** A master and its replicas, monitored by three Sentinels with a quorum of two. */
 export class RedisSentinel {
   readonly masterName = MASTER_NAME;
 
@@ -28,15 +36,23 @@ export class RedisSentinel {
     readonly sentinels: readonly SentinelServer[],
   ) {}
 
-  static async start(): Promise<RedisSentinel> {
-    const master = await startRedis({ config: SETTINGS });
-    const replica = startRedis({ config: { ...SETTINGS, replicaof: `${master.host} ${master.port}` } });
-    const servers = await startTogether([Promise.resolve(master), replica]);
+  static async start(options: DeploymentOptions = {}): Promise<RedisSentinel> {
+    const { replicas = 1, announcesHostnames = false, program } = options;
+    const host = announcesHostnames ? 'localhost' : '127.0.0.1';
+    const config = { ...SETTINGS, 'replica-announce-ip': host };
+    const master = await startRedis({ config, program });
+    const startReplica = (): Promise<RedisServer> =>
+      startRedis({ config: { ...config, replicaof: `${host} ${master.port}` }, program });
+    const servers = await startTogether([Promise.resolve(master), ...Array.from({ length: replicas }, startReplica)]);
     const sentinels = await stopOnFailure(servers, () =>
-      startTogether(DOWN_AFTER_MS.map(() => SentinelServer.start())),
+      startTogether(DOWN_AFTER_MS.map(() => SentinelServer.start({ program }))),
     );
     return stopOnFailure([...sentinels, ...servers], async () => {
-      await Promise.all(sentinels.map((sentinel) => sentinel.watch(MASTER_NAME, master, DEFAULT_DOWN_AFTER_MS)));
+      for (const sentinel of sentinels) {
+        for (const name of announcesHostnames ? ['resolve-hostnames', 'announce-hostnames'] : [])
+          await sentinel.call('SENTINEL', 'CONFIG', 'SET', name, 'yes');
+        await sentinel.watch(MASTER_NAME, { host, port: master.port }, DEFAULT_DOWN_AFTER_MS);
+      }
       const deployment = new RedisSentinel(servers, sentinels);
       await deployment.untilReady();
       return deployment;
@@ -71,13 +87,13 @@ export class RedisSentinel {
   }
 
   /**
-   * Resolves when the replica is linked to the master, and every Sentinel knows both servers and the other Sentinels.
+   * Resolves when the replicas are linked to the master, and every Sentinel knows all servers and the other Sentinels.
    */
   async untilReady(): Promise<void> {
-    await pollUntil('the replica is linked to the master, and the Sentinels know the topology', async () => {
+    await pollUntil('the replicas are linked to the master, and the Sentinels know the topology', async () => {
       const ready = await Promise.all(this.sentinels.map((sentinel) => this.#knowsTopology(sentinel)));
       // A Sentinel reports what it last saw, so the servers must confirm it.
-      return ready.every(Boolean) && (await this.#isReplicaLinked());
+      return ready.every(Boolean) && (await this.#areReplicasLinked());
     });
   }
 
@@ -85,18 +101,19 @@ export class RedisSentinel {
     return stopAll([...this.sentinels, ...this.servers]);
   }
 
-  async #isReplicaLinked(): Promise<boolean> {
+  async #areReplicasLinked(): Promise<boolean> {
     const master = await this.master();
-    const replica = this.servers.find((server) => server !== master);
-    const info = await replica?.administer((redis) => redis.info('replication'));
-    return info?.includes('master_link_status:up') === true;
+    const replicas = this.servers.filter((server) => server !== master);
+    const infos = await Promise.all(
+      replicas.map((replica) => replica.administer((redis) => redis.info('replication'))),
+    );
+    return infos.every((info) => info.includes('master_link_status:up'));
   }
 
   async #knowsTopology(sentinel: SentinelServer): Promise<boolean> {
     const { master, replicas } = await sentinel.reports(this.masterName);
-    const isReplicating = replicas.some(
-      ({ flags, ...link }) => flags === 'slave' && link['master-link-status'] === 'ok',
-    );
+    const linked = replicas.filter(({ flags, ...link }) => flags === 'slave' && link['master-link-status'] === 'ok');
+    const isReplicating = linked.length === this.servers.length - 1;
     const others = Number(master['num-other-sentinels']);
     return isReplicating && master['flags'] === 'master' && others === this.sentinels.length - 1;
   }

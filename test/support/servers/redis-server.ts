@@ -1,6 +1,7 @@
 import type { Redis } from 'ioredis';
 import { LEAST_PRIVILEGES } from './least-privileges.js';
 import { DedicatedServer } from './dedicated-server.js';
+import type { ProgramLookup } from './programs.js';
 import type { ServerDefinition } from './server-definition.js';
 import { SERVER_DEFINITIONS } from './server-definitions.js';
 import { withRedis } from '../clients/with-redis.js';
@@ -16,18 +17,22 @@ export const LOCKER = { username: 'locker', password: 'password-of-locker' } as 
 /** redis.conf settings, such as `{ maxmemory: '3mb' }`. */
 export type RedisConfig = Readonly<Record<string, string>>;
 
+/** A program to run instead of `redis-server`. */
+export type RedisProgram = ProgramLookup;
+
 export interface RedisOptions {
   /** Extends or overrides the settings of `startServer`. Data survives a kill unless `appendonly` is overridden. */
   readonly config?: RedisConfig | undefined;
   readonly environment?: NodeJS.ProcessEnv | undefined;
+  readonly program?: RedisProgram | undefined;
 }
 
 /** A Redis server dedicated to one spec. */
 export class RedisServer extends DedicatedServer {
   static async start(options: RedisOptions = {}, env: NodeJS.ProcessEnv = process.env): Promise<RedisServer> {
-    const { config = {}, environment } = options;
+    const { config = {}, environment, program } = options;
     return new RedisServer(
-      await DedicatedServer.launch({ ...createDefinition({ ...DEFAULTS, ...config }), environment }, env),
+      await DedicatedServer.launch({ ...createDefinition({ ...DEFAULTS, ...config }), ...program, environment }, env),
     );
   }
 

@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Redis } from 'ioredis';
 import { DedicatedServer } from './dedicated-server.js';
-import { ADMIN, type RedisServer } from './redis-server.js';
+import { ADMIN, type RedisConfig, type RedisProgram } from './redis-server.js';
 import type { ServerDefinition } from './server-definition.js';
 import { SERVER_DEFINITIONS } from './server-definitions.js';
 import type { ServerProgram } from './server-program.js';
@@ -16,6 +16,16 @@ const RETRY_AFTER_MS = 4_000;
 /** Shortens Sentinel's internal intervals. With the defaults, discovery takes seconds. */
 const FAST_INTERVALS = ['INFO-PERIOD', 100, 'PUBLISH-PERIOD', 100, 'ASK-PERIOD', 100, 'TILT-PERIOD', 1_000];
 
+const DEFAULT_INTERVALS = ['INFO-PERIOD', 10_000, 'PUBLISH-PERIOD', 2_000, 'ASK-PERIOD', 1_000];
+const DEFAULT_FAILOVER_TIMEOUT_MS = 180_000;
+
+interface SentinelOptions {
+  /** The password that clients must send. By default, none is required. */
+  readonly password?: string;
+  readonly config?: RedisConfig;
+  readonly program?: RedisProgram | undefined;
+}
+
 /** The fields that a Sentinel reports for a server. */
 type Report = Readonly<Record<string, string>>;
 
@@ -28,13 +38,12 @@ export class SentinelServer extends DedicatedServer {
     this.#password = password;
   }
 
-  /** @param password the password that clients must send. By default, none is required. */
-  static async start({ password }: { password?: string } = {}): Promise<SentinelServer> {
-    return new SentinelServer(await DedicatedServer.launch(createDefinition(password)), password);
+  static async start(options: SentinelOptions = {}): Promise<SentinelServer> {
+    return new SentinelServer(await DedicatedServer.launch(createDefinition(options)), options.password);
   }
 
   /** Starts monitoring a master. The Sentinel discovers the replicas and the other Sentinels through it. */
-  async watch(name: string, master: RedisServer, downAfterMs: number): Promise<void> {
+  async watch(name: string, master: { host: string; port: number }, downAfterMs: number): Promise<void> {
     const credentials = ['auth-user', ADMIN.username, 'auth-pass', ADMIN.password];
     const times = ['down-after-milliseconds', downAfterMs, 'failover-timeout', RETRY_AFTER_MS / 2];
     await this.#withClient(async (redis) => {
@@ -42,6 +51,26 @@ export class SentinelServer extends DedicatedServer {
       await redis.call('SENTINEL', 'MONITOR', name, master.host, master.port, QUORUM);
       await redis.call('SENTINEL', 'SET', name, ...credentials, ...times);
     });
+  }
+
+  /** Restores the timing of a production Sentinel, which leaves a replaced master writable for about 11 s. */
+  async useDefaultTiming(name: string): Promise<void> {
+    await this.call('SENTINEL', 'DEBUG', ...DEFAULT_INTERVALS);
+    await this.call('SENTINEL', 'SET', name, 'failover-timeout', DEFAULT_FAILOVER_TIMEOUT_MS);
+  }
+
+  async useFastTiming(): Promise<void> {
+    await this.call('SENTINEL', 'DEBUG', ...FAST_INTERVALS);
+  }
+
+  /** Sends a command as the administrator, on a temporary connection. */
+  call(command: string, ...args: (string | number)[]): Promise<unknown> {
+    return this.#withClient((redis) => redis.call(command, ...args));
+  }
+
+  async countSubscribers(): Promise<number> {
+    const clients = String(await this.call('CLIENT', 'LIST', 'TYPE', 'pubsub'));
+    return clients.split('\n').filter((line) => line !== '').length;
   }
 
   async setDownAfter(name: string, ms: number): Promise<void> {
@@ -71,15 +100,17 @@ export class SentinelServer extends DedicatedServer {
 /**
  * A Sentinel needs a config file for its state. The file starts empty, and `watch()` configures the master at runtime.
  */
-function createDefinition(password: string | undefined): ServerDefinition {
+function createDefinition({ password, config = {}, program }: SentinelOptions): ServerDefinition {
   return {
     ...SERVER_DEFINITIONS.redis,
+    ...program,
     ready: /Sentinel ID is/,
     prepare: ({ folder }) => writeFile(join(folder, 'sentinel.conf'), '', { flag: 'a' }),
     arguments: (port, folder) => [
       ...[join(folder, 'sentinel.conf'), '--sentinel'],
       ...['--port', String(port), '--bind', '127.0.0.1', '--dir', folder],
       ...(password === undefined ? [] : ['--requirepass', password]),
+      ...Object.entries(config).flatMap(([name, value]) => [`--${name}`, value]),
     ],
   };
 }

@@ -144,6 +144,6 @@ export class Batcher {
     };
     // The driver's own timeouts are not enough: it can leave a command pending forever.
     const timer = this.#timers.at(sentAt + timeoutMs, onTimeout, { afterIo: true });
-    runScript(this.client(), keys, input, settle, fail);
+    runScript(this.client(), keys, input, settle, fail, () => isFinished);
   }
 }

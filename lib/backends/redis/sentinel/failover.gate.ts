@@ -5,6 +5,7 @@ import { systemClock } from '../../../core/util/clock.js';
 import type { SendGate } from '../client/ready.client.js';
 import type { RedisClient } from '../client/redis.client.js';
 import { FailoverTracker } from './failover.tracker.js';
+import { addMasterShortcut } from './master.shortcut.js';
 import { SentinelWatcher } from './sentinel.watcher.js';
 import { applyNatMap, isConnectedTo, type ServerAddress } from './server.address.js';
 
@@ -17,8 +18,8 @@ export function usesSentinel(client: RedisClient): client is RedisClient & Redis
  * Applies the decisions of a {@link FailoverTracker} to the connections of one backend: it holds their scripts back
  * during a failover, and moves them to the new master.
  *
- * ioredis cannot be told where to connect. It asks the next Sentinel on each reconnect, and that one may still name the
- * old master. So every connection is checked after a switch, and reconnects until it has reached the new master.
+ * A Sentinel that ioredis asks may still name the old master. So after a switch, the peer of every connection is
+ * checked, and the connection is replaced until it has reached the new master.
  */
 export class FailoverGate implements SendGate {
   readonly #clients = new Set<Redis>();
@@ -57,6 +58,10 @@ export class FailoverGate implements SendGate {
 
   add(client: Redis): void {
     this.#clients.add(client);
+    addMasterShortcut(client, () => {
+      const { state } = this.#tracker;
+      return state.kind === 'switched' ? applyNatMap(state.master, client.options.natMap) : undefined;
+    });
     client.on('ready', () => void this.#verify(client));
     client.on('close', () => this.#leavingClients.delete(client));
   }

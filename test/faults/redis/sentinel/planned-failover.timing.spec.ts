@@ -1,0 +1,160 @@
+import { setTimeout as pause } from 'node:timers/promises';
+import * as ioredis5 from 'ioredis';
+import { redisQuorum } from '../../../../lib/backends/redis/index.js';
+import type { DeploymentOptions } from '../../../support/servers/redis-sentinel.js';
+import { startRedis } from '../../../support/servers/redis-server.js';
+import { pollUntil } from '../../../support/timing/poll-until.js';
+import { assertInTime, retryOnStall } from '../../../support/timing/retry-on-stall.js';
+import { DRIVERS, SentinelFixture } from './sentinel.fixture.js';
+import { expectSafeFailover } from './traffic.js';
+
+type Test = (fixture: SentinelFixture) => Promise<void>;
+
+const TIMEOUT_MS = 120_000;
+
+function onDeployment(driver: typeof ioredis5, options: DeploymentOptions, test: Test): Promise<void> {
+  return retryOnStall((resetStall) =>
+    SentinelFixture.use(driver, options, async (fixture) => {
+      await resetStall();
+      await test(fixture);
+    }),
+  );
+}
+
+describe.each(DRIVERS)('SENTINEL FAILOVER on %s', (_name, driver) => {
+  const run = (options: DeploymentOptions, test: Test) => (): Promise<void> => onDeployment(driver, options, test);
+
+  it(
+    'is safe 2 s after a rolling restart, under a leader that the URL omits, and again when the old master has caught up',
+    run({}, async (fixture) => {
+      const [first, second, third] = fixture.sentinels;
+      const locker = await fixture.connect({ url: fixture.deployment.url.replace(/,[^/]+/, '') });
+      await fixture.untilWatched(fixture.sentinels);
+      for (const sentinel of fixture.sentinels) await sentinel.restart('kept');
+      await pause(2_000);
+      await expectSafeFailover(locker, () => fixture.switchOver(third, first));
+      await fixture.untilCaughtUp();
+      await expectSafeFailover(locker, () => fixture.switchOver(second, first));
+      expect(fixture.warnings).toEqual([]);
+    }),
+    TIMEOUT_MS,
+  );
+
+  it(
+    'is safe while the Sentinel that ioredis would ask next hangs',
+    run({}, async (fixture) => {
+      const [first, second, third] = fixture.sentinels;
+      const locker = await fixture.connect();
+      await fixture.untilWatched(fixture.sentinels);
+      second.signal('SIGSTOP');
+      await expectSafeFailover(locker, () => fixture.switchOver(third, first));
+    }),
+    TIMEOUT_MS,
+  );
+
+  it(
+    'resumes only on the new master if other Sentinels name the old one, with host names, natMap and a custom connector',
+    run({ announcesHostnames: true }, async (fixture) => {
+      const [leader, witness] = fixture.sentinels;
+      const natMap: Record<string, { host: string; port: number }> = {};
+      for (const server of fixture.deployment.servers) {
+        const { port } = await fixture.proxy(server);
+        natMap[`localhost:${server.port}`] = { host: 'localhost', port };
+      }
+      const stale = await fixture.startStaleSentinel();
+      const sentinels = [stale, await fixture.proxy(stale), await fixture.proxy(stale), leader];
+      const Connector = createConnector(driver);
+      const locker = await fixture.connect(fixture.through(sentinels, { natMap, Connector, updateSentinels: false }));
+      await fixture.untilWatched([leader]);
+      await expectSafeFailover(locker, () => fixture.switchOver(leader, witness));
+    }),
+    TIMEOUT_MS,
+  );
+});
+
+describe('a failover', () => {
+  const run = (options: DeploymentOptions, test: Test) => (): Promise<void> => onDeployment(ioredis5, options, test);
+
+  it(
+    'is safe with two replicas and minReplicas, if only the leader is watched',
+    run({ replicas: 2, announcesHostnames: true }, async (fixture) => {
+      const [leader, witness] = fixture.sentinels;
+      const options = fixture.through([leader], { updateSentinels: false });
+      const locker = await fixture.connect(options);
+      const replicated = await fixture.connect({ ...options, minReplicas: 1 });
+      await replicated.using('before', () => undefined);
+      await fixture.untilWatched([leader], 2);
+      await expectSafeFailover(locker, () => fixture.switchOver(leader, witness));
+
+      const master = await fixture.deployment.master();
+      await pollUntil('the other replica follows the new master', async () => {
+        return (await master.administer((admin) => admin.info('replication'))).includes('state=online');
+      });
+      await replicated.using('after', async () => {
+        expect(await master.administer((admin) => admin.exists('lock:after'))).toBe(1);
+      });
+    }),
+    TIMEOUT_MS,
+  );
+
+  it(
+    'is safe for a node of a quorum whose vote decides',
+    run({}, async (fixture) => {
+      const [leader, witness] = fixture.sentinels;
+      const others = await Promise.all([startRedis(), startRedis()]);
+      for (const server of others) fixture.onEnd(() => server.stop());
+      const targets = [fixture.deployment, ...others].map(({ url }) => ({ url }));
+      const locker = await fixture.connectBackend(redisQuorum(targets));
+      await fixture.untilWatched(fixture.sentinels);
+      await others[0].kill();
+      // A quorum does not wait for a node that is reconnecting.
+      await expectSafeFailover(locker, () => fixture.switchOver(leader, witness), { mayFailCalls: true });
+    }),
+    TIMEOUT_MS,
+  );
+
+  it(
+    'is safe after CLIENT PAUSE WRITE, even for a process that can watch no Sentinel',
+    run({}, async (fixture) => {
+      const [leader, witness] = fixture.sentinels;
+      for (const sentinel of fixture.sentinels) await sentinel.call('ACL', 'SETUSER', 'default', '-subscribe');
+      const locker = await fixture.connect();
+      const oldMaster = await fixture.deployment.master();
+      const failOver = async () => {
+        await oldMaster.administer((admin) => admin.call('CLIENT', 'PAUSE', 15_000, 'WRITE'));
+        return await fixture.switchOver(leader, witness);
+      };
+      await expectSafeFailover(locker, failOver, { mayFailCalls: true });
+    }),
+    TIMEOUT_MS,
+  );
+
+  it(
+    'after a crash does not delay the recovery, even if the leader must first resync another replica',
+    run({ replicas: 2 }, async (fixture) => {
+      const { masterName } = fixture.deployment;
+      const [leader] = fixture.sentinels;
+      const locker = await fixture.connect(fixture.through([leader], { updateSentinels: false }));
+      await fixture.untilWatched([leader]);
+      await (await fixture.deployment.master()).kill();
+      await fixture.switchOver(leader, leader);
+      const promotedAt = performance.now();
+      await locker.using(masterName, () => undefined);
+      // The driver waits for up to 400 ms between its attempts. The leader announces the switch after 1 s or more.
+      assertInTime('The recovery', performance.now() - promotedAt, 700);
+    }),
+    TIMEOUT_MS,
+  );
+});
+
+/** A connector that finds the master as ioredis does, but offers only the public methods. */
+function createConnector({ SentinelConnector }: typeof ioredis5): ioredis5.RedisOptions['Connector'] {
+  return function (options: ioredis5.SentinelConnectionOptions) {
+    const connector = new SentinelConnector(options);
+    return {
+      connect: connector.connect.bind(connector),
+      check: connector.check.bind(connector),
+      disconnect: connector.disconnect.bind(connector),
+    };
+  } as unknown as ioredis5.RedisOptions['Connector'];
+}
