@@ -38,6 +38,11 @@ export class RowChangedError extends Error {
   override readonly name = 'RowChangedError';
 }
 
+/** A statement was not sent, because the server is still running earlier ones that have timed out. */
+export class ServerStalledError extends Error {
+  override readonly name = 'ServerStalledError';
+}
+
 /** The rules for every driver: errors of this library, and of Node.js sockets, DNS and TLS. */
 const COMMON_RULES: DiagnosisRules = [
   [
@@ -45,6 +50,12 @@ const COMMON_RULES: DiagnosisRules = [
     'conflict',
     'not-applied',
     'The update of a shared lock kept conflicting with other processes until it timed out. Retry, or reduce the contention for this key.',
+  ],
+  [
+    'ServerStalledError',
+    'connection',
+    'not-applied',
+    'The database is still running earlier lock statements that timed out. Look for a synchronous standby or replica that does not reply, or a transaction that locks the lock table or its rows.',
   ],
   [
     'ECONNREFUSED ENOTFOUND EAI_AGAIN EHOSTUNREACH ENETUNREACH EHOSTDOWN',

@@ -7,11 +7,17 @@ const CONFLICT =
 const CONNECTION_LOST = 'The connection to PostgreSQL was lost. Check the server and the network.';
 const NOT_ACCEPTING =
   'PostgreSQL is not accepting connections. It may be starting or stopping, or have reached its connection limit.';
+const READ_ONLY = 'PostgreSQL is read-only: it is a standby, or a failover is in progress. Connect to the primary.';
 const TIMED_OUT = 'PostgreSQL did not reply in time. Check its load and the network, or increase `operationTimeout`.';
+
+/** The message of pg when its `query_timeout` has passed. */
+export const QUERY_TIMEOUT_ERROR = /^Query read timeout/;
+/** A standby refuses this isolation level before any write, with the general SQLSTATE of an unsupported feature. */
+export const SERIALIZABLE_ON_STANDBY_ERROR = /^cannot use serializable mode in a hot standby/;
 
 /** By SQLSTATE or SQLSTATE class. The errors of pg itself have no code, and are matched by message. */
 const RULES: DiagnosisRules = [
-  [/^Query read timeout/, 'connection', 'unknown', TIMED_OUT],
+  [QUERY_TIMEOUT_ERROR, 'connection', 'unknown', TIMED_OUT],
   [/^timeout exceeded when trying to connect|connection timeout/, 'connection', 'not-applied', TIMED_OUT],
   [/^Connection terminated/, 'connection', 'unknown', CONNECTION_LOST],
   // pg throws these before it sends the statement.
@@ -25,12 +31,8 @@ const RULES: DiagnosisRules = [
   ['40001 40P01 55P03', 'conflict', 'not-applied', CONFLICT],
   ['57P01 57P02 08006 08003 08P01', 'connection', 'unknown', CONNECTION_LOST],
   ['57P03 57P05 08 53300', 'connection', 'not-applied', NOT_ACCEPTING],
-  [
-    '25006',
-    'connection',
-    'not-applied',
-    'PostgreSQL is read-only: it is a standby, or a failover is in progress. Connect to the primary.',
-  ],
+  ['25006', 'connection', 'not-applied', READ_ONLY],
+  [SERIALIZABLE_ON_STANDBY_ERROR, 'connection', 'not-applied', READ_ONLY],
   ['53100', 'connection', 'not-applied', "The PostgreSQL server's disk is full. Free some space."],
   ['53200', 'connection', 'not-applied', 'The PostgreSQL server is out of memory. Check its load and its log.'],
   [

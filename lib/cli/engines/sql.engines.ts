@@ -33,10 +33,12 @@ export const mysqlEngine: Engine = {
     const { flushesEachCommit } = await import('../../backends/sql/mysql/flush-log.js');
     const { MysqlPool } = await import('../../backends/sql/mysql/mysql.pool.js');
     const { createMysql2PoolOpener } = await import('../../backends/sql/mysql/mysql2.driver.js');
+    const { AbandonedSessions } = await import('../../backends/sql/pool/abandoned-sessions.js');
     const openPool = createMysql2PoolOpener(mysql2, await getDriverOptions(url));
-    const pool = new MysqlPool(await openPool({ connectTimeout: OPERATION_TIMEOUT_MS }), OPERATION_TIMEOUT_MS);
+    const driverPool = await openPool({ connectTimeout: OPERATION_TIMEOUT_MS });
+    const pool = new MysqlPool(driverPool, OPERATION_TIMEOUT_MS, new AbandonedSessions(1));
     try {
-      const { result } = await pool.execute('SELECT @@innodb_flush_log_at_trx_commit', []);
+      const { result } = await pool.execute({ text: 'SELECT @@innodb_flush_log_at_trx_commit' });
       const [[flush]] = result as [[number | string]];
       return [checkDurability({ innodb_flush_log_at_trx_commit: String(flush) }, flushesEachCommit, '1')];
     } finally {

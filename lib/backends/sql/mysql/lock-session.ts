@@ -1,12 +1,12 @@
 import { systemClock } from '../../../core/util/clock.js';
-import type { MysqlPool, PinnedConnection } from './mysql.pool.js';
+import type { MysqlPool, MysqlQuery, PinnedConnection } from './mysql.pool.js';
 import { MysqlRunner } from './mysql.runner.js';
 import { BLOCK_MS, type SessionLockStatements, toSessionLockName } from './session-lock.statements.js';
 
 /** A connection of the pool that is set aside for the session lock of one queue entry. It runs one statement at a time. */
 export class LockSession {
   /** Runs statements on this connection. Use it only while {@link isIdle}. */
-  readonly runner = new MysqlRunner((_priority, text, values) => this.#execute(text, values));
+  readonly runner = new MysqlRunner((_priority, query) => this.#execute(query));
   readonly #pinned: PinnedConnection = {};
   #running: Promise<unknown> | undefined;
   #waiting: Promise<boolean> | undefined;
@@ -49,7 +49,7 @@ export class LockSession {
     const { waitForUnlock } = this.sql;
     const startedAt = systemClock.mono();
     const values = waitForUnlock.bind({ lockName: toSessionLockName(entry) });
-    const isFree = await this.#execute(waitForUnlock.text, values, BLOCK_MS).then(
+    const isFree = await this.#execute({ text: waitForUnlock.text, values }, BLOCK_MS).then(
       ({ result }) => (result as unknown[][]).some((row) => Number(waitForUnlock.read(row).isFree) === 1),
       // A timeout or a cycle of waiters can be an error. If the server is unavailable, the next poll reports that.
       () => false,
@@ -62,12 +62,12 @@ export class LockSession {
   }
 
   async #unlock(): Promise<boolean> {
-    const [{ status }] = await Promise.allSettled([this.#execute(this.sql.unlock.text, [])]);
+    const [{ status }] = await Promise.allSettled([this.#execute({ text: this.sql.unlock.text })]);
     return status === 'fulfilled';
   }
 
-  #execute(text: string, values: readonly unknown[], blockMs = 0): ReturnType<MysqlPool['execute']> {
-    const running = this.pool.execute(text, values, this.#pinned, blockMs).finally(() => (this.#running = undefined));
+  #execute(query: MysqlQuery, blockMs = 0): ReturnType<MysqlPool['execute']> {
+    const running = this.pool.execute(query, this.#pinned, blockMs).finally(() => (this.#running = undefined));
     this.#running = running;
     return running;
   }

@@ -42,7 +42,8 @@ export class MariadbBatches {
       renewMany: { run: (batch) => renewals.run(batch.map(withoutTokens)), isRolledBack },
       findLost: {
         async run(batch) {
-          const { result } = await pool.execute(findLost.text, findLost.bind({ rows: encodeBatch(batch) }));
+          const values = findLost.bind({ rows: encodeBatch(batch) });
+          const { result } = await pool.execute({ text: findLost.text, values });
           return new Map((result as unknown[][]).map((row) => [String(findLost.read(row).key), true]));
         },
         isRolledBack,
@@ -106,7 +107,8 @@ function createBatchStatement(
 ): BatchStatement<BatchResultRow> {
   return {
     async run(batch) {
-      const { result, sent } = await pool.execute(statement.text, statement.bind({ rows: encodeBatch(batch) }));
+      const values = statement.bind({ rows: encodeBatch(batch) });
+      const { result, sent } = await pool.execute({ text: statement.text, values });
       const rows = (result as unknown[][]).map(statement.read);
       return new Map(
         rows.map(({ key, owner, first, turns, remainingMs }) => [

@@ -1,5 +1,6 @@
 import { LockBackendError } from '../../../core/contract/errors.js';
 import { quoteIdentifier } from '../../../sql-common/engine.js';
+import { AbandonedSessions } from '../pool/abandoned-sessions.js';
 import { ConnectionScheduler } from '../pool/connection-scheduler.js';
 import type { Dialect, LockTable } from '../table/lock-table.js';
 import { markTableName } from '../marks/mark-table.name.js';
@@ -54,10 +55,12 @@ export class MysqlDialect implements Dialect {
   readonly diagnose = diagnoseMysql;
   readonly #table: string;
   readonly #markTable: string;
+  readonly #abandoned: AbandonedSessions;
 
   constructor(private readonly settings: MysqlSettings) {
     this.#table = quoteIdentifier('mysql', settings.table);
     this.#markTable = quoteIdentifier('mysql', markTableName(settings.table));
+    this.#abandoned = new AbandonedSessions(settings.poolSize);
   }
 
   get poolSize(): number {
@@ -82,7 +85,7 @@ export class MysqlDialect implements Dialect {
       nestTables: false,
       rowsAsArray: false,
     });
-    const pool = new MysqlPool(driverPool, timeoutMs);
+    const pool = new MysqlPool(driverPool, timeoutMs, this.#abandoned);
     const checked = this.#checkServer(pool).then((version) => detectFeatures(pool, version));
     return this.#createLockTable(pool, timeoutMs, await closeOnError(checked, () => pool.close()));
   }
@@ -91,8 +94,8 @@ export class MysqlDialect implements Dialect {
     const { poolSize, listen } = this.settings;
     const scheduler = new ConnectionScheduler(poolSize, timeoutMs);
     const batches = features.hasBatches ? new MariadbBatches(pool, scheduler, this.#table) : undefined;
-    const runner = new MysqlRunner((priority, text, values, hasWaited) =>
-      scheduler.run(priority, () => pool.execute(text, values), hasWaited),
+    const runner = new MysqlRunner((priority, query, hasWaited) =>
+      scheduler.run(priority, () => pool.execute(query), hasWaited),
     );
     const limit = listen && features.hasSessionLocks ? Math.min(MAX_SESSIONS, poolSize - MIN_SHARED_CONNECTIONS) : 0;
     const sessions = new SessionLocks(pool, scheduler, sessionLockStatements(features.isMariadb), limit);
@@ -107,7 +110,7 @@ export class MysqlDialect implements Dialect {
     const table = this.#markTable;
     return new MarkTable(markStatements(table, mysqlMarkDialect), {
       prepare: () =>
-        this.#prepareTable((sql) => pool.execute(sql, []), table, 'mark', buildMarkTableDdl(table, mysqlMarkDialect)),
+        this.#prepareTable((text) => pool.execute({ text }), table, 'mark', buildMarkTableDdl(table, mysqlMarkDialect)),
       isMissing: (error) => diagnoseMysql(error).kind === 'unprepared',
       run: async (statement, params, priority) => (await runner.select(priority, statement, params)).row,
     });
@@ -124,7 +127,7 @@ export class MysqlDialect implements Dialect {
    * @returns the server version
    */
   async #checkServer(pool: MysqlPool): Promise<string> {
-    const run = (sql: string) => pool.execute(sql, []);
+    const run = (text: string) => pool.execute({ text });
     const { result } = await run(
       'SELECT VERSION(), @@autocommit, @@innodb_flush_log_at_trx_commit, @@sql_mode, @@sql_safe_updates',
     );
@@ -162,7 +165,7 @@ async function detectFeatures(pool: MysqlPool, version: string): Promise<ServerF
   const isMariadb = /mariadb/i.test(version);
   // With statement-based replication, the server logs a warning for every write that calls GET_LOCK, and MariaDB for
   // every INSERT … SELECT … ON DUPLICATE KEY.
-  const logsStatements = await pool.execute('SELECT @@binlog_format', []).then(
+  const logsStatements = await pool.execute({ text: 'SELECT @@binlog_format' }).then(
     ({ result }) => (result as [[string]])[0][0] === 'STATEMENT',
     (error: unknown) => {
       // MySQL has deprecated the variable, and a compatible server may not have it.

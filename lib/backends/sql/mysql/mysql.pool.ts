@@ -1,14 +1,26 @@
 import { systemClock } from '../../../core/util/clock.js';
 import { startWatchdog } from '../../../core/util/watchdog.js';
 import type { SentAt } from '../table/lock-table.js';
+import { type AbandonedSessions, type ActiveSessions, createStalledError } from '../pool/abandoned-sessions.js';
 import { ConnectionMonitor } from '../pool/connection-monitor.js';
 import { CLOSE_TIMEOUT_MS } from '../pool/server.js';
 import { markAsUnsent } from '../pool/known-outcomes.js';
-import { unwrapDriverError } from '../../../sql-common/diagnosis.js';
+import { ServerStalledError, unwrapDriverError } from '../../../sql-common/diagnosis.js';
 import { diagnoseMysql } from '../../../sql-common/mysql.diagnosis.js';
 
 /** Matches the statements that return rows: queries and MariaDB batches. */
 const RETURNS_ROWS = /^(SELECT|SET STATEMENT)/;
+
+/** Every user can see its own sessions. TIME is in whole seconds, so the age is rounded up. */
+const LIST_ACTIVE_SESSIONS = `SELECT ID, 1000 * (TIME + 1) FROM information_schema.PROCESSLIST
+WHERE COMMAND IN ('Prepare', 'Execute', 'Query', 'Killed') AND ID <> CONNECTION_ID()`;
+
+export interface MysqlQuery {
+  readonly text: string;
+  readonly values?: readonly unknown[];
+  /** Set if the statement concerns a single key. */
+  readonly key?: string | undefined;
+}
 
 /** The subset of a mysql2 pool that the backend uses. Each connection caches its prepared statements. */
 export interface Mysql2Pool {
@@ -19,6 +31,8 @@ export interface Mysql2Pool {
 type ConnectionCallback = Parameters<Mysql2Pool['getConnection']>[0];
 
 interface DriverConnection {
+  /** The server's ID of the session. A proxy makes one up. */
+  readonly threadId: number;
   execute(
     query: object | string,
     values: readonly unknown[],
@@ -55,6 +69,7 @@ export class MysqlPool {
   constructor(
     private readonly pool: Mysql2Pool,
     timeoutMs: number,
+    private readonly abandoned: AbandonedSessions,
   ) {
     this.#monitor = new ConnectionMonitor(timeoutMs);
   }
@@ -69,13 +84,14 @@ export class MysqlPool {
    * @param blockMs how long the statement is meant to wait in the server, in addition to the timeout
    */
   execute(
-    sql: string,
-    values: readonly unknown[],
+    { text, values = [], key }: MysqlQuery,
     pinned?: PinnedConnection,
     blockMs = 0,
   ): Promise<{ readonly result: unknown; readonly sent: SentAt }> {
     return new Promise((resolve, reject) => {
+      const subject = key ?? text;
       let connection: DriverConnection | undefined;
+      let sentAt: SentAt | undefined;
       let isTimedOut = false;
       let mayUseUnpinned = !pinned && this.#pinned.size > 0;
       if (pinned) this.#pinned.add(pinned);
@@ -84,8 +100,38 @@ export class MysqlPool {
         isTimedOut = true;
         if (connection) this.#destroy(connection);
         const error = createTimeoutError('statement', timeoutMs);
-        reject(connection ? error : markAsUnsent(error));
+        if (sentAt !== undefined) this.abandoned.recordEnd({ sessionId: connection?.threadId, subject, sentAt });
+        reject(sentAt === undefined ? markAsUnsent(error) : error);
       });
+      const finish = (acquired: DriverConnection, error: Error | null): void => {
+        cancelTimeout();
+        // After a failover, this connection may point to a read-only replica. Only a new connection reaches the new
+        // primary.
+        if (error && isConnectionFailure(error, blockMs)) this.#destroy(acquired);
+        else if (pinned) this.#monitor.recordReply(acquired);
+        else this.#release(acquired);
+        if (error) reject(error);
+      };
+      const send = (acquired: DriverConnection): void => {
+        const sent = this.#monitor.recordSend(acquired);
+        sentAt = sent;
+        this.abandoned.recordStart();
+        this.#send(acquired, text, values, (error, result) => {
+          if (isTimedOut) return;
+          this.abandoned.recordEnd();
+          finish(acquired, error);
+          if (!error) resolve({ result, sent });
+        });
+      };
+      const sendUnlessStalled = async (acquired: DriverConnection): Promise<void> => {
+        try {
+          await this.abandoned.refresh(() => this.#listActiveSessions(acquired));
+          if (this.abandoned.blocks(subject)) throw createStalledError();
+          if (!isTimedOut) send(acquired);
+        } catch (error) {
+          if (!isTimedOut) finish(acquired, error as Error);
+        }
+      };
       const onConnection: ConnectionCallback = (connectError, acquired) => {
         if (connectError) {
           const unpinning = this.onConnectError?.();
@@ -106,21 +152,8 @@ export class MysqlPool {
         connection = acquired;
         if (pinned) pinned.connection = acquired;
         this.#track(acquired);
-        const sent = this.#monitor.recordSend(acquired);
-        this.#send(acquired, sql, values, (error, result) => {
-          if (isTimedOut) return;
-          cancelTimeout();
-          // After a failover, this connection may point to a read-only replica. Only a new connection reaches the new
-          // primary.
-          if (error && isConnectionFailure(error, blockMs)) this.#destroy(acquired);
-          else if (pinned) this.#monitor.recordReply(acquired);
-          else this.#release(acquired);
-          if (error) {
-            reject(error);
-            return;
-          }
-          resolve({ result, sent });
-        });
+        if (this.abandoned.blocks(subject)) void sendUnlessStalled(acquired);
+        else send(acquired);
       };
       if (pinned?.connection) onConnection(null, pinned.connection);
       else this.#getConnection(onConnection);
@@ -173,6 +206,17 @@ export class MysqlPool {
       }
       this.#setUpConnections.add(connection);
       this.#send(connection, sql, values, callback);
+    });
+  }
+
+  #listActiveSessions(connection: DriverConnection): Promise<ActiveSessions> {
+    this.#monitor.recordSend(connection);
+    return new Promise((resolve, reject) => {
+      this.#send(connection, LIST_ACTIVE_SESSIONS, [], (error, rows) => {
+        if (error && diagnoseMysql(error).kind === 'connection') reject(markAsUnsent(error));
+        // Locks must also work on a server that hides its sessions.
+        else resolve(error ? [] : (rows as ActiveSessions));
+      });
     });
   }
 
@@ -229,6 +273,7 @@ export class MysqlPool {
 
 /** On MySQL, ER_QUERY_TIMEOUT is the normal end of a statement that blocks. */
 function isConnectionFailure(error: Error, blockMs: number): boolean {
+  if (error instanceof ServerStalledError) return false;
   if (blockMs > 0 && unwrapDriverError(error).code === 'ER_QUERY_TIMEOUT') return false;
   return diagnoseMysql(error).kind === 'connection';
 }

@@ -38,7 +38,7 @@ export class MysqlRenewals {
     onWarning: OnWarning,
     batches?: MariadbBatches,
   ) {
-    this.#runner = new MysqlRunner((_priority, text, values) => pool.execute(text, values));
+    this.#runner = new MysqlRunner((_priority, query) => pool.execute(query));
     const renew = (key: string, name: string, leaseMs: number): Renewal => this.#send({ key, name, leaseMs });
     this.#batched = batches && new BatchedRenewals(scheduler, { ...batches.renewalStatements, renew }, onWarning);
   }

@@ -1,15 +1,10 @@
 import type { Priority } from '../pool/connection-scheduler.js';
 import { type Grant, createGrant, type SentAt } from '../table/lock-table.js';
-import type { Columns, Params, Statement } from '../table/statement.js';
-import type { MysqlPool } from './mysql.pool.js';
+import { type Columns, findKey, type Params, type Statement } from '../table/statement.js';
+import type { MysqlPool, MysqlQuery } from './mysql.pool.js';
 
 /** Sends one statement. For `hasWaited`, see `ConnectionScheduler.run`. */
-type Execute = (
-  priority: Priority,
-  text: string,
-  values: readonly unknown[],
-  hasWaited: boolean,
-) => ReturnType<MysqlPool['execute']>;
+type Execute = (priority: Priority, query: MysqlQuery, hasWaited: boolean) => ReturnType<MysqlPool['execute']>;
 
 export interface UpdateResult {
   /** The value that the statement passed to LAST_INSERT_ID(), or 0 if no row matched. */
@@ -59,6 +54,7 @@ export class MysqlRunner {
   }
 
   #run<P extends string>(priority: Priority, statement: Statement<P>, params: Params<P>, hasWaited = false) {
-    return this.execute(priority, statement.text, statement.bind(params), hasWaited);
+    const query = { text: statement.text, values: statement.bind(params), key: findKey(params) };
+    return this.execute(priority, query, hasWaited);
   }
 }

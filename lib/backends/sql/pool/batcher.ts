@@ -1,5 +1,6 @@
 import { systemClock } from '../../../core/util/clock.js';
 import { exponentialDelay } from '../../../core/util/retry.js';
+import { ServerStalledError } from '../../../sql-common/diagnosis.js';
 import type { Priority, ConnectionScheduler } from './connection-scheduler.js';
 import { getKnownOutcome } from './known-outcomes.js';
 
@@ -84,9 +85,11 @@ export class Batcher<Result> {
       this.#failures = 0;
       return results;
     } catch (error) {
+      if (this.statement.throwsAllErrors === true) throw error;
+      // An earlier batch may be waiting for a single key, which must not stop these keys.
+      if (error instanceof ServerStalledError) return new Map();
       // An outage says nothing against batches, and the backlog that follows it needs them most.
       if (getKnownOutcome(error) === 'not-applied') throw error;
-      if (this.statement.throwsAllErrors === true) throw error;
       this.#pausedUntil = systemClock.mono() + exponentialDelay(this.#failures++, FIRST_PAUSE_MS, MAX_PAUSE_MS);
       if (!this.statement.isRolledBack(error)) throw error;
       // A single key may be the cause. The callers now retry individually, so each key gets its own result or error.

@@ -1,5 +1,6 @@
 import { LockBackendError } from '../../../core/contract/errors.js';
 import { quoteIdentifier } from '../../../sql-common/engine.js';
+import { AbandonedSessions } from '../pool/abandoned-sessions.js';
 import { BatchedRenewals } from '../pool/batched-renewals.js';
 import { ConnectionScheduler } from '../pool/connection-scheduler.js';
 import type { Dialect, LockTable } from '../table/lock-table.js';
@@ -36,12 +37,14 @@ export class PostgresDialect implements Dialect {
   readonly diagnose = diagnosePostgres;
   readonly #table: string;
   readonly #markTable: string;
+  readonly #abandoned: AbandonedSessions;
   /** It outlives an open table, because a hold can be released after the table was closed and reopened. */
   readonly #ownChannel = new ProcessChannel();
 
   constructor(private readonly settings: PostgresSettings) {
     this.#table = quoteIdentifier('postgres', settings.schema, settings.table);
     this.#markTable = quoteIdentifier('postgres', settings.schema, markTableName(settings.table));
+    this.#abandoned = new AbandonedSessions(settings.poolSize);
   }
 
   get poolSize(): number {
@@ -58,7 +61,7 @@ export class PostgresDialect implements Dialect {
       // Each query sets the parsers too, but pg-native only uses these.
       types: TYPE_PARSERS,
     });
-    const pool = new PostgresPool(driverPool, timeoutMs);
+    const pool = new PostgresPool(driverPool, timeoutMs, this.#abandoned);
     const checked = this.#checkServer(pool).then(() => this.#checkNotify(pool));
     return this.#createLockTable(pool, await closeOnError(checked, () => driverPool.end()));
   }

@@ -1,11 +1,13 @@
 import { hash } from 'node:crypto';
 import { withTimeout } from '../../../core/util/watchdog.js';
-import { diagnosePostgres } from '../../../sql-common/postgres.diagnosis.js';
+import { ServerStalledError } from '../../../sql-common/diagnosis.js';
+import { diagnosePostgres, QUERY_TIMEOUT_ERROR } from '../../../sql-common/postgres.diagnosis.js';
+import { type AbandonedSessions, type ActiveSessions, createStalledError } from '../pool/abandoned-sessions.js';
 import { ConnectionMonitor } from '../pool/connection-monitor.js';
 import { CLOSE_TIMEOUT_MS } from '../pool/server.js';
 import { markAsUnsent } from '../pool/known-outcomes.js';
 import type { SentAt } from '../table/lock-table.js';
-import type { Columns, Params, Statement } from '../table/statement.js';
+import { type Columns, findKey, type Params, type Statement } from '../table/statement.js';
 
 /** The subset of a pg pool that the backend uses. */
 export interface PgPool {
@@ -20,6 +22,8 @@ export interface PgPool {
 interface PooledClient {
   /** Whether results are requested in binary format. */
   binary?: boolean;
+  /** The server's process ID. A pooler makes one up, and the client of pg-native has none. */
+  readonly processID?: number;
   /** The client of pg-native has no such property. */
   readonly connection?: { readonly stream: { destroy(): void } };
   query(query: PgQuery): Promise<PgResult>;
@@ -52,6 +56,11 @@ export interface PgQuery {
   readonly query_timeout?: number;
 }
 
+interface PoolQuery extends Pick<PgQuery, 'name' | 'text' | 'values'> {
+  /** Set if the statement concerns a single key. */
+  readonly key?: string | undefined;
+}
+
 export interface PgResult {
   readonly rows: readonly (readonly unknown[])[];
   readonly rowCount: number | null;
@@ -80,6 +89,10 @@ export const TYPE_PARSERS = { getTypeParser: (oid: number) => (oid === BOOLEAN_O
  */
 const PREPARED_STATEMENT_ERRORS = new Set(['26000', '42P05', '0A000']);
 
+/** Every role can see the state of its own sessions. */
+const LIST_ACTIVE_SESSIONS = `SELECT pid, 1000 * extract(epoch FROM clock_timestamp() - query_start)
+FROM pg_catalog.pg_stat_activity WHERE state = 'active' AND usename = session_user`;
+
 /**
  * Prepares each statement once per connection. The statement name is a hash of the SQL, because poolers share
  * connections between processes. If a named statement proves unreliable, all later statements are sent unnamed.
@@ -100,6 +113,7 @@ export class PreparedStatements {
         name,
         text: statement.text,
         values: statement.bind(params),
+        key: findKey(params),
       });
       return { rows: rows.map(statement.read), rowCount, sent };
     } catch (error) {
@@ -127,12 +141,13 @@ export class PostgresPool {
   constructor(
     readonly driverPool: PgPool,
     readonly timeoutMs: number,
+    private readonly abandoned: AbandonedSessions,
   ) {
     this.#monitor = new ConnectionMonitor(timeoutMs);
   }
 
   /** Like `query` of pg, but also returns the time at which it was sent. Rows are returned as arrays. */
-  async query(query: Pick<PgQuery, 'name' | 'text' | 'values'>): Promise<TimedResult<readonly unknown[]>> {
+  async query(query: PoolQuery): Promise<TimedResult<readonly unknown[]>> {
     let client = await checkOutClient(this.driverPool);
     while (this.#monitor.isSuspect(client)) {
       discard(client);
@@ -141,24 +156,27 @@ export class PostgresPool {
     this.#busyClients.add(client);
     // No connection option or query option can override `pg.defaults.binary`.
     client.binary = false;
+    const subject = query.key ?? query.text;
+    let sent: SentAt | undefined;
     let failure: unknown;
     try {
       if (this.#monitor.needsPing(client)) await this.#ping(client);
-      const sent = this.#monitor.recordSend(client);
-      // Object spread is avoided here, because it is slow in Node 20.
-      const { rows, rowCount } = await client.query({
-        name: query.name,
-        text: query.text,
-        values: query.values,
-        rowMode: 'array',
-        types: TYPE_PARSERS,
-        query_timeout: this.timeoutMs,
-      });
+      if (this.abandoned.blocks(subject)) {
+        await this.abandoned.refresh(() => this.#listActiveSessions(client));
+        if (this.abandoned.blocks(subject)) throw createStalledError();
+      }
+      sent = this.#monitor.recordSend(client);
+      this.abandoned.recordStart();
+      const { rows, rowCount } = await this.#send(client, query);
       return { rows, rowCount, sent };
     } catch (error) {
-      failure = error;
+      if (!(error instanceof ServerStalledError)) failure = error;
       throw error;
     } finally {
+      if (sent !== undefined) {
+        const timedOut = isTimeout(failure) ? { sessionId: client.processID, subject, sentAt: sent } : undefined;
+        this.abandoned.recordEnd(timedOut);
+      }
       if (failure !== undefined && diagnosePostgres(failure).kind === 'connection') this.#monitor.recordFailure(client);
       else this.#monitor.recordReply(client);
       this.#busyClients.delete(client);
@@ -173,11 +191,31 @@ export class PostgresPool {
     for (const client of this.#busyClients) client.connection?.stream.destroy();
   }
 
+  #send(client: PooledClient, { name, text, values }: PoolQuery): Promise<PgResult> {
+    // Object spread is avoided here, because it is slow in Node 20.
+    return client.query({ name, text, values, rowMode: 'array', types: TYPE_PARSERS, query_timeout: this.timeoutMs });
+  }
+
+  async #listActiveSessions(client: PooledClient): Promise<ActiveSessions> {
+    this.#monitor.recordSend(client);
+    try {
+      return (await this.#send(client, { text: LIST_ACTIVE_SESSIONS })).rows;
+    } catch (error) {
+      if (diagnosePostgres(error).kind === 'connection') throw markAsUnsent(error as Error);
+      // Locks must also work on a server that hides its sessions.
+      return [];
+    }
+  }
+
   async #ping(client: PooledClient): Promise<void> {
     this.#monitor.recordSend(client);
     await client.query({ text: 'SELECT 1', query_timeout: this.#monitor.pingTimeoutMs });
     this.#monitor.recordReply(client);
   }
+}
+
+function isTimeout(error: unknown): boolean {
+  return error instanceof Error && QUERY_TIMEOUT_ERROR.test(error.message);
 }
 
 /** Removes a client from its pool. Its socket is destroyed, because a dropped connection would never finish closing. */

@@ -12,6 +12,12 @@ export interface Statement<P extends string = string, C extends string = string>
   readonly read: (row: readonly unknown[]) => Columns<C>;
 }
 
+/** Returns the key of a statement that concerns a single key. */
+export function findKey(params: Params<string>): string | undefined {
+  const { key } = params;
+  return typeof key === 'string' ? key : undefined;
+}
+
 export type SqlTag = ReturnType<typeof sqlTag>;
 
 /** `:name`, but not PostgreSQL's `::type`. */

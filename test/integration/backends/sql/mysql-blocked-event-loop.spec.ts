@@ -1,6 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { createPool } from 'mysql2';
 import { type Mysql2Pool, MysqlPool } from '../../../../lib/backends/sql/mysql/mysql.pool.js';
+import { AbandonedSessions } from '../../../../lib/backends/sql/pool/abandoned-sessions.js';
 import { blockEventLoop } from '../../../../lib/testing/conformance/rule-context.js';
 import { SqlFixture } from '../../../support/fixtures/sql.fixture.js';
 
@@ -15,13 +16,17 @@ describe('mariadb: a process whose event loop was blocked', () => {
   afterAll(() => fixture.stop());
 
   it('accepts a reply that arrived before the statement timed out', async () => {
-    const pool = new MysqlPool(createPool(fixture.server.url) as unknown as Mysql2Pool, TIMEOUT_MS);
+    const pool = new MysqlPool(
+      createPool(fixture.server.url) as unknown as Mysql2Pool,
+      TIMEOUT_MS,
+      new AbandonedSessions(2),
+    );
     try {
       // Connect and prepare the statement first, so that the next call needs only one round trip.
-      await pool.execute('SELECT SLEEP(?)', [0]);
+      await pool.execute({ text: 'SELECT SLEEP(?)', values: [0] });
       // Block after the I/O phase, so that the timeout is due before the reply is read.
       await setImmediate();
-      const executing = pool.execute('SELECT SLEEP(?)', [0]);
+      const executing = pool.execute({ text: 'SELECT SLEEP(?)', values: [0] });
       await new Promise((resolve) => process.nextTick(resolve));
       blockEventLoop(TIMEOUT_MS + 50);
       await expect(executing).resolves.toMatchObject({ result: [[0]] });

@@ -1,4 +1,5 @@
 import { jest } from '@jest/globals';
+import { createStalledError } from '../../../../lib/backends/sql/pool/abandoned-sessions.js';
 import { ConnectionScheduler } from '../../../../lib/backends/sql/pool/connection-scheduler.js';
 import { Batcher } from '../../../../lib/backends/sql/pool/batcher.js';
 import { createPostgresBatch } from '../../../../lib/backends/sql/postgres/postgres.batch.js';
@@ -36,6 +37,11 @@ describe('Batcher for SQL statements', () => {
       await expect(addToFailingBatch(code).added).rejects.toMatchObject({ code });
     },
   );
+
+  it('leaves each key to its own statement while an earlier batch is stalled', async () => {
+    const statement = createPostgresBatch(() => Promise.reject(createStalledError()));
+    expect(await new Batcher(scheduler, 'acquirer', statement).add('k')).toBeUndefined();
+  });
 
   it.each(['40001', '42601', '22P05'])('pauses batching after %s', async (code) => {
     const { batches, added } = addToFailingBatch(code);

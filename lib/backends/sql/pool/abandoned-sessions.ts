@@ -1,0 +1,77 @@
+/*
+ * Limits the server sessions that a stall can occupy.
+ *
+ * The pool closes the socket of a statement that times out. The server's session does not notice that while it waits for
+ * a lock or a synchronous standby, so each retry would occupy one more of the server's connections. The pool therefore
+ * remembers these sessions, and sends no statement that would probably join them:
+ *
+ * - A statement is refused while an abandoned session waits for the same key.
+ * - If the sessions wait for different keys, the cause is not one locked row. They then count against the pool's size.
+ *
+ * Before it refuses a statement, the pool asks the server which sessions are still running, on that statement's own
+ * connection. After a failover, or behind a pooler, the server does not know them, so the statement is sent at once.
+ *
+ * The statements are never cancelled. PostgreSQL would stop waiting for its standby and show the write to other
+ * sessions, and a retry would then confirm a write that a failover can lose.
+ */
+
+import { systemClock } from '../../../core/util/clock.js';
+import { ServerStalledError } from '../../../sql-common/diagnosis.js';
+import { markAsUnsent } from './known-outcomes.js';
+
+/** A statement that has been sent. */
+export interface SentStatement {
+  /** The server's ID of the session, if the driver knows it. */
+  readonly sessionId: number | undefined;
+  /** The statement's key, or its SQL if it has no single key. */
+  readonly subject: string;
+  readonly sentAt: number;
+}
+
+/** A row for each session that is running a statement: the session's ID, and the age of that statement in ms. */
+export type ActiveSessions = readonly (readonly unknown[])[];
+
+/** The abandoned sessions of one backend. It outlives a pool, because each failed startup check closes its pool. */
+export class AbandonedSessions {
+  readonly #abandoned = new Set<SentStatement>();
+  #runningCount = 0;
+
+  constructor(private readonly poolSize: number) {}
+
+  /** Whether the statement must be refused, unless the server reports that abandoned sessions have ended. */
+  blocks(subject: string): boolean {
+    if (this.#abandoned.size === 0) return false;
+    const subjects = new Set([...this.#abandoned].map((statement) => statement.subject));
+    const isPoolFull = this.#abandoned.size + this.#runningCount > this.poolSize;
+    return subjects.has(subject) || (subjects.size > 1 && isPoolFull);
+  }
+
+  /** Forgets the sessions that have ended. */
+  async refresh(listActive: () => Promise<ActiveSessions>): Promise<void> {
+    // The reply may be too old for a session that is abandoned in the meantime.
+    const known = [...this.#abandoned];
+    const askedAt = systemClock.mono();
+    const ages = new Map((await listActive()).map(([id, ageMs]) => [Number(id), Number(ageMs)]));
+    for (const statement of known) {
+      const ageMs = statement.sessionId === undefined ? undefined : ages.get(statement.sessionId);
+      // A much younger statement is another one, whose session has the same ID, for example on a new primary.
+      const isRunning = ageMs !== undefined && ageMs >= (askedAt - statement.sentAt) / 2;
+      if (!isRunning) this.#abandoned.delete(statement);
+    }
+  }
+
+  /** Counts a statement as running, until {@link recordEnd}. */
+  recordStart(): void {
+    this.#runningCount++;
+  }
+
+  /** @param timedOut the statement, if its session may still be running it */
+  recordEnd(timedOut?: SentStatement): void {
+    this.#runningCount--;
+    if (timedOut) this.#abandoned.add(timedOut);
+  }
+}
+
+export function createStalledError(): Error {
+  return markAsUnsent(new ServerStalledError('The statement was not sent, because earlier ones are still running.'));
+}
