@@ -1,3 +1,4 @@
+import { isReadOnlyServer } from '../../check/read-only-server.js';
 import { type PoolControl, type WatchedTransaction, withHooks } from '../../transaction/client/client-adapter.js';
 import type { StatementMonitor } from '../../transaction/statements/statement.monitor.js';
 import type { Methods, TransactionClient } from '../../transaction/client/transaction-client.js';
@@ -37,7 +38,10 @@ export function createPoolClient<Tx>(client: object, driver: Driver): Transactio
   return withHooks({ client, transaction, query }, hooks);
 }
 
-/** Commits if `work` resolves, and rolls back otherwise. Closes the connection if ROLLBACK or `reset` fails. */
+/**
+ * Commits if `work` resolves, and rolls back otherwise. Closes the connection if its server is read-only, or if ROLLBACK
+ * or `reset` fails.
+ */
 async function runOnConnection(
   driver: Driver,
   work: (connection: object) => Promise<unknown>,
@@ -60,7 +64,7 @@ async function runOnConnection(
     await work(connection);
     await connection.query('COMMIT');
   } catch (error) {
-    await connection.query('ROLLBACK').then(release, destroy);
+    await connection.query('ROLLBACK').then(isReadOnlyServer(error) ? destroy : release, destroy);
     throw error;
   }
   await release();

@@ -6,6 +6,9 @@ import { getDataSource } from './data-source.js';
 /** Longer than any normal wait on a busy pool. */
 const CONNECT_TIMEOUT_MS = 30_000;
 const POLL_INTERVAL_MS = 250;
+/** The messages with which this file, pg and mysql2 report that no connection of the pool became free. */
+const POOL_EXHAUSTED =
+  /^(Timed out waiting for a connection|timeout exceeded when trying to connect|No connections available|Queue limit reached)/;
 
 /**
  * Obtains a connection from the application's pool, with a timeout. Without the timeout, the call would hang forever if
@@ -26,7 +29,7 @@ export function connectFromPool(
     let stopPolling: (() => void) | undefined;
     const fail = (error: Error): void => {
       stopPolling?.();
-      reject(isPoolError(error) ? createPoolExhaustedError(error, context) : error);
+      reject(toConnectError(error, context));
     };
     const poll = (): void => {
       try {
@@ -49,15 +52,14 @@ export function connectFromPool(
   });
 }
 
-/** Server and network errors have a `code`. Errors raised by the pool itself do not. */
-function isPoolError(error: unknown): boolean {
-  return error instanceof Error && !('code' in error);
-}
-
-function createPoolExhaustedError(cause: unknown, context: LockErrorContext): LockBackendError {
-  const message =
-    "No connection became available in the DataSource's pool, probably because open transactions hold them all. " +
-    'Acquire the lock outside other transactions, or increase `poolSize`.';
+/** Errors with a `code`, such as those of the server, are diagnosed later. Those of the driver and its pool have none. */
+function toConnectError(cause: Error, context: LockErrorContext): Error {
+  if (!(cause instanceof Error) || 'code' in cause) return cause;
+  const message = POOL_EXHAUSTED.test(cause.message)
+    ? "No connection became available in the DataSource's pool, probably because open transactions hold them all. " +
+      'Acquire the lock outside other transactions, or increase `poolSize`.'
+    : 'The DataSource could not open a connection. Check that the database, and any proxy in front of it, accepts ' +
+      "connections, and see the error's `cause`.";
   return new LockBackendError(message, { ...context, outcome: 'not-applied', transient: true, cause });
 }
 

@@ -1,6 +1,7 @@
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../../core/contract/errors.js';
 import type { SqlEngine } from '../../../sql-common/engine.js';
+import { isReadOnlyServer } from '../../check/read-only-server.js';
 import { warnAfterCommit } from '../../transaction/transaction.errors.js';
 import { guardAgainstDeadlock } from './deadlock.guard.js';
 import { type PgClient, PostgresConnection, watchShutdown } from './postgres.connection.js';
@@ -92,6 +93,7 @@ export async function beginTransaction(
     return { monitor, connection, postgres, checked, close };
   } catch (error) {
     await rollBack(runner);
+    if (isReadOnlyServer(error)) await destroyConnection(runner);
     await close();
     throw error;
   }
@@ -193,8 +195,8 @@ async function forceRollBack(runner: QueryRunner): Promise<void> {
 }
 
 /**
- * Closes a connection that could not be rolled back or restored, so that the pool does not reuse it. A driver can time
- * out a statement and still leave the connection open.
+ * Closes a connection that is read-only, or could not be rolled back or restored, so that the pool does not reuse it. A
+ * driver can time out a statement and still leave the connection open.
  */
 async function destroyConnection(runner: QueryRunner): Promise<void> {
   const connection = (await runner.connect().catch(() => undefined)) as
