@@ -63,13 +63,13 @@ export class OrdersService {
     return this.orders.findBy({ status: 'pending', placedAt: LessThan(placedBefore) });
   }
 
-  @Locked('order:<order.requestId>', { transaction: true })
+  @Locked('order:<order.requestId>', { transaction: true, maxHold: '30s' })
   private async confirm(order: Order): Promise<void> {
     const { requestId, buyer, sku } = order;
     if (await this.settle(order, 'paid')) afterCommit(() => this.events.emit(ORDER_SOLD, { requestId, buyer, sku }));
   }
 
-  @Locked(['order:<order.requestId>', 'sku:<order.sku>'], { transaction: true })
+  @Locked(['order:<order.requestId>', 'sku:<order.sku>'], { transaction: true, maxHold: '30s' })
   private async cancel(order: Order): Promise<void> {
     if (await this.settle(order, 'declined')) await this.stock.putBack(order.sku);
   }

@@ -21,10 +21,11 @@ export class ReservationsService {
 
   /**
    * Reserves one item of `sku` for each request, in order. Calls that wait for the same SKU share one transaction.
+   * `maxHold` frees the SKU if that transaction hangs, as it does when the database's primary vanishes.
    *
    * @throws UnknownSkuError
    */
-  @Locked('sku:<sku>', { transaction: true, batch: 100 })
+  @Locked('sku:<sku>', { transaction: true, batch: 100, maxHold: '30s' })
   async reserve(sku: string, requests: readonly Request[]): Promise<Reservation[]> {
     const known = await this.orders.findBy([
       { requestId: In(requests.map(({ requestId }) => requestId)) },

@@ -11,14 +11,14 @@ export class UnknownSkuError extends Error {}
 export class StockService {
   constructor(@InjectRepository(Stock) private readonly stock: Repository<Stock>) {}
 
-  @Locked('sku:<sku>', { transaction: true })
+  @Locked('sku:<sku>', { transaction: true, maxHold: '30s' })
   async take(sku: string, amount: number): Promise<void> {
     const remaining = await this.count(sku);
     if (remaining < amount) throw new Error(`Cannot take ${amount} of "${sku}", because ${remaining} are left.`);
     await this.stock.update({ sku }, { remaining: remaining - amount });
   }
 
-  @Locked('sku:<sku>', { transaction: true })
+  @Locked('sku:<sku>', { transaction: true, maxHold: '30s' })
   async putBack(sku: string): Promise<void> {
     const remaining = await this.count(sku);
     await this.stock.update({ sku }, { remaining: remaining + 1 });

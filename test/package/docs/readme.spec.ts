@@ -63,7 +63,7 @@ describe('the checkout of README.md', () => {
   });
 
   it("quotes the decorator of the sample's reserve()", async () => {
-    const decorator = String(/reserve\(\) has (.*)/.exec(checkout)?.[1]);
+    const decorator = String(/\/\/ (@Locked.*)/.exec(checkout)?.[1]);
     expect(await readSample('reservations.service.ts')).toContain(normalise(`${decorator} async reserve(`));
   });
 });

@@ -17,7 +17,7 @@ export class TransfersService {
    *
    * @returns `false` if the payer's balance is too low, or if both accounts are the same
    */
-  @Locked(['account:<from>', 'account:<to>'], { transaction: true })
+  @Locked(['account:<from>', 'account:<to>'], { transaction: true, maxHold: '30s' })
   async transfer(from: string, to: string, cents: number): Promise<boolean> {
     if (!Number.isSafeInteger(cents) || cents <= 0) throw new BadRequestException('The amount must be positive.');
     const payer = await this.accounts.findOneByOrFail({ id: from });
