@@ -119,6 +119,7 @@ export class AcquireLoop<Granted> {
    */
   wake(): void {
     const { head } = this.waiters;
+    if (!head) this.#firstRequest?.cancelWait();
     if (!head || (head.triesOnce && this.#request?.mayWait)) this.#cancellation.abort();
     this.#endDelay?.();
   }
@@ -136,14 +137,10 @@ export class AcquireLoop<Granted> {
       this.attempt(now);
       return;
     }
-    const cancellation = (this.#cancellation = new LazyAbort());
-    this.#firstRequest.waitForAdmission(head.call, cancellation.signal).then(
-      () => this.attempt(clock.mono()),
-      (error: unknown) => {
-        // All waiters have left, but a new one may have arrived since.
-        if (cancellation.aborted) this.attemptWhenAdmitted(clock.mono());
-        else this.#fail(error);
-      },
+    this.#firstRequest.waitForAdmission(head.call).then(
+      // If all waiters have left, a new one may have arrived since.
+      (isAdmitted) => (isAdmitted ? this.attempt(clock.mono()) : this.attemptWhenAdmitted(clock.mono())),
+      (error: unknown) => this.#fail(error),
     );
   }
 

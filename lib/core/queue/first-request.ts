@@ -10,6 +10,7 @@ const MAX_HOLDER_PRIORITY = 2;
 /** Takes an acquire loop through admission. The loop keeps its slot, also for retries, until the backend first replies. */
 export class FirstRequest<Granted> {
   #hasSlot = false;
+  #waitController: AbortController | undefined;
 
   constructor(
     private readonly context: LockerContext,
@@ -27,15 +28,31 @@ export class FirstRequest<Granted> {
     return true;
   }
 
-  /** @throws the reason of `signal`, or LockBackendError during an outage */
-  async waitForAdmission(call: Caller, signal: AbortSignal): Promise<void> {
+  /**
+   * @returns `false` after {@link cancelWait}
+   * @throws LockBackendError during an outage
+   */
+  async waitForAdmission(call: Caller): Promise<boolean> {
+    this.#waitController = new AbortController();
+    const { signal } = this.#waitController;
     const wait = this.#beginPhase('waiting');
     const priority = getPriority(call);
-    await this.admission.waitToEnter({ priority, signal, createOverdueError: (cause) => wait.createError(cause) });
+    try {
+      await this.admission.waitToEnter({ priority, signal, createOverdueError: (cause) => wait.createError(cause) });
+    } catch (error) {
+      if (signal.aborted) return false;
+      throw error;
+    }
     this.#hasSlot = true;
     const now = this.context.clock.mono();
     for (const waiter of this.waiters.toArray()) recordDelayedAdmission(waiter.call, now);
     this.#beginPhase('admitted');
+    return true;
+  }
+
+  cancelWait(): void {
+    // Without a reason, Node creates an error with a stack trace, and thousands of waits can end at once.
+    this.#waitController?.abort('The waiters have left.');
   }
 
   /** Does nothing after the first call of an `end` method. */
