@@ -62,7 +62,10 @@ export class FailoverGate implements SendGate {
       const { state } = this.#tracker;
       return state.kind === 'switched' ? applyNatMap(state.master, client.options.natMap) : undefined;
     });
-    client.on('ready', () => void this.#verify(client));
+    client.on('ready', () => {
+      void this.#verify(client);
+      this.#watcher.warnIfUnwatched();
+    });
     client.on('close', () => this.#leavingClients.delete(client));
   }
 

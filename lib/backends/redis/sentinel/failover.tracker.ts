@@ -3,13 +3,13 @@ import type { Announcement } from './announcement.js';
 import { isSameAddress, type ServerAddress } from './server.address.js';
 
 /** Ends a pause whose outcome is not announced, for example because the leader has died. Default leases survive it. */
-export const MAX_PAUSE_MS = 3_000;
+const MAX_PAUSE_MS = 3_000;
 
 /**
  * How long only the announced master may be used. The Sentinels demote the old one after about 11 s, and it then
  * rejects writes itself. Without a limit, one missed announcement would keep this process from every later master.
  */
-export const SWITCH_PERIOD_MS = 15_000;
+const SWITCH_PERIOD_MS = 15_000;
 
 export type FailoverState =
   /** Scripts go to whichever master the driver has found. */

@@ -34,6 +34,24 @@ export class SentinelWatcher {
     for (const address of this.#configured) this.#watch(address);
   }
 
+  /** Warns once each time that the last Sentinel is lost. */
+  warnIfUnwatched(): void {
+    const subscriptions = [...this.#subscriptions];
+    if (subscriptions.some(([, { problem }]) => problem === undefined)) {
+      this.#hasWarned = false;
+      return;
+    }
+    if (this.#hasWarned || !this.listener.isMasterConnected()) return;
+    this.#hasWarned = true;
+    const problems = subscriptions.map(([sentinel, { problem }]) => `${sentinel}: ${String(problem)}`);
+    this.listener.onWarning(
+      'redis-sentinel-unwatched',
+      `No Sentinel of the master "${this.#masterName}" can be watched for failovers (${problems.join(', ')}). ` +
+        'Locks still work, but SENTINEL FAILOVER can give a key two holders. Check that the Sentinels are reachable, ' +
+        'and that their user may subscribe to the channels that SECURITY.md lists.',
+    );
+  }
+
   close(): void {
     for (const subscription of this.#subscriptions.values()) subscription.close();
   }
@@ -52,7 +70,7 @@ export class SentinelWatcher {
       },
       onChange: () => {
         this.#updateSubscriptions();
-        this.#warnIfUnwatched();
+        this.warnIfUnwatched();
       },
     });
     this.#subscriptions.set(sentinel, subscription);
@@ -72,23 +90,5 @@ export class SentinelWatcher {
       subscription.close();
       this.#subscriptions.delete(sentinel);
     }
-  }
-
-  /** Warns once each time that the last Sentinel is lost. */
-  #warnIfUnwatched(): void {
-    const subscriptions = [...this.#subscriptions];
-    if (subscriptions.some(([, { problem }]) => problem === undefined)) {
-      this.#hasWarned = false;
-      return;
-    }
-    if (this.#hasWarned || !this.listener.isMasterConnected()) return;
-    this.#hasWarned = true;
-    const problems = subscriptions.map(([sentinel, { problem }]) => `${sentinel}: ${String(problem)}`);
-    this.listener.onWarning(
-      'redis-sentinel-unwatched',
-      `No Sentinel of the master "${this.#masterName}" can be watched for failovers (${problems.join(', ')}). ` +
-        'Locks still work, but SENTINEL FAILOVER can give a key two holders. Check that the Sentinels are reachable, ' +
-        'and that their user may subscribe to the channels that SECURITY.md lists.',
-    );
   }
 }

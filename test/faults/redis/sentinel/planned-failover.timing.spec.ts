@@ -1,8 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import * as ioredis5 from 'ioredis';
-import { redisQuorum } from '../../../../lib/backends/redis/index.js';
+import { redis, redisQuorum } from '../../../../lib/backends/redis/index.js';
+import type { AcquireRequest, Hold } from '../../../../lib/core/index.js';
 import type { DeploymentOptions } from '../../../support/servers/redis-sentinel.js';
-import { startRedis } from '../../../support/servers/redis-server.js';
+import { type RedisServer, startRedis } from '../../../support/servers/redis-server.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
 import { assertInTime, retryOnStall } from '../../../support/timing/retry-on-stall.js';
 import { DRIVERS, SentinelFixture } from './sentinel.fixture.js';
@@ -11,6 +12,7 @@ import { expectSafeFailover } from './traffic.js';
 type Test = (fixture: SentinelFixture) => Promise<void>;
 
 const TIMEOUT_MS = 120_000;
+const HOUR_MS = 3_600_000;
 
 function onDeployment(driver: typeof ioredis5, options: DeploymentOptions, test: Test): Promise<void> {
   return retryOnStall((resetStall) =>
@@ -90,9 +92,7 @@ describe('a failover', () => {
       await pollUntil('the other replica follows the new master', async () => {
         return (await master.administer((admin) => admin.info('replication'))).includes('state=online');
       });
-      await replicated.using('after', async () => {
-        expect(await master.administer((admin) => admin.exists('lock:after'))).toBe(1);
-      });
+      await fixture.expectLocksOn(master, replicated);
     }),
     TIMEOUT_MS,
   );
@@ -114,17 +114,24 @@ describe('a failover', () => {
   );
 
   it(
-    'is safe after CLIENT PAUSE WRITE, even for a process that can watch no Sentinel',
+    "is safe after CLIENT PAUSE WRITE, even with the user's client, which cannot follow the Sentinels",
     run({}, async (fixture) => {
       const [leader, witness] = fixture.sentinels;
-      for (const sentinel of fixture.sentinels) await sentinel.call('ACL', 'SETUSER', 'default', '-subscribe');
-      const locker = await fixture.connect();
+      const busy = await fixture.connect({ client: fixture.createClient() });
+      const idle = await fixture.connect({ client: fixture.createClient() });
       const oldMaster = await fixture.deployment.master();
-      const failOver = async () => {
-        await oldMaster.administer((admin) => admin.call('CLIENT', 'PAUSE', 15_000, 'WRITE'));
-        return await fixture.switchOver(leader, witness);
-      };
-      await expectSafeFailover(locker, failOver, { mayFailCalls: true });
+      const failOver = (): Promise<RedisServer> =>
+        oldMaster.administer(async (admin) => {
+          await fixture.untilReportsAreOld(leader);
+          await admin.call('CLIENT', 'PAUSE', 30_000, 'WRITE');
+          const master = await fixture.switchOver(leader, witness);
+          await admin.call('REPLICAOF', master.host, master.port);
+          await admin.call('CLIENT', 'KILL', 'TYPE', 'normal');
+          await admin.call('CLIENT', 'UNPAUSE');
+          return master;
+        });
+      await expectSafeFailover(busy, failOver, { mayFailCalls: true });
+      await fixture.expectLocksOn(await fixture.deployment.master(), idle);
     }),
     TIMEOUT_MS,
   );
@@ -132,20 +139,89 @@ describe('a failover', () => {
   it(
     'after a crash does not delay the recovery, even if the leader must first resync another replica',
     run({ replicas: 2 }, async (fixture) => {
-      const { masterName } = fixture.deployment;
       const [leader] = fixture.sentinels;
       const locker = await fixture.connect(fixture.through([leader], { updateSentinels: false }));
       await fixture.untilWatched([leader]);
       await (await fixture.deployment.master()).kill();
       await fixture.switchOver(leader, leader);
       const promotedAt = performance.now();
-      await locker.using(masterName, () => undefined);
+      await locker.using('after', () => undefined);
       // The driver waits for up to 400 ms between its attempts. The leader announces the switch after 1 s or more.
       assertInTime('The recovery', performance.now() - promotedAt, 700);
     }),
     TIMEOUT_MS,
   );
 });
+
+describe('a failover that promotes no replica', () => {
+  /** Starts a failover whose replica hangs, and resolves when the process has had time to learn of it. */
+  async function startStuckFailover(fixture: SentinelFixture, timeoutMs: number): Promise<void> {
+    const { masterName, servers } = fixture.deployment;
+    const [leader] = fixture.sentinels;
+    await fixture.untilWatched(fixture.sentinels);
+    await leader.call('SENTINEL', 'SET', masterName, 'failover-timeout', timeoutMs);
+    servers[1]!.signal('SIGSTOP');
+    await leader.call('SENTINEL', 'FAILOVER', masterName);
+    await pollUntil('the leader awaits the promotion', async () => {
+      return (await leader.reports(masterName)).master['failover-state'] === 'wait_promotion';
+    });
+  }
+
+  it(
+    'holds renewals back, never sends one that has failed, and reconnects after 3 s with the lease intact',
+    () =>
+      onDeployment(ioredis5, {}, async (fixture) => {
+        const master = await fixture.deployment.master();
+        const backend = redis({ url: fixture.deployment.url });
+        const lease = await (await fixture.connectBackend(backend)).acquire('kept');
+        const hold = (await backend.acquire(createRequest('renewed'))) as Hold;
+        const getConnectionId = async (): Promise<string | undefined> =>
+          /^id=(\d+) .* user=locker/m.exec(String(await master.administer((admin) => admin.client('LIST'))))?.[1];
+        const firstConnectionId = await getConnectionId();
+
+        await startStuckFailover(fixture, 60_000);
+        const pausedAt = performance.now();
+        await expect(hold.renew?.(HOUR_MS)).rejects.toMatchObject({
+          transient: true,
+          cause: { message: expect.stringContaining('Failover in progress') },
+        });
+        await pollUntil('scripts are sent again', async () => (await backend.inspect?.('kept'))?.length === 1);
+        const pauseMs = performance.now() - pausedAt;
+
+        expect(await master.administer((admin) => admin.pttl('lock:renewed'))).toBeLessThan(HOUR_MS / 2);
+        expect(await getConnectionId()).not.toBe(firstConnectionId);
+        expect(await lease.release()).toEqual({ released: true });
+        assertInTime('The pause', pauseMs, 3_500);
+      }),
+    TIMEOUT_MS,
+  );
+
+  it(
+    'ends the pause when the leader gives up',
+    () =>
+      onDeployment(ioredis5, {}, async (fixture) => {
+        const locker = await fixture.connect();
+        await startStuckFailover(fixture, 500);
+        const pausedAt = performance.now();
+        await locker.using('order', () => undefined);
+        assertInTime('The pause', performance.now() - pausedAt, 1_500);
+      }),
+    TIMEOUT_MS,
+  );
+});
+
+function createRequest(key: string): AcquireRequest {
+  const { signal } = new AbortController();
+  return {
+    key,
+    owner: 'owner',
+    leaseMs: 60_000,
+    turns: 1,
+    mode: 'exclusive',
+    mayWait: false,
+    signal,
+  };
+}
 
 /** A connector that finds the master as ioredis does, but offers only the public methods. */
 function createConnector({ SentinelConnector }: typeof ioredis5): ioredis5.RedisOptions['Connector'] {

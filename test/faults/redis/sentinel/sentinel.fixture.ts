@@ -5,7 +5,7 @@ import { openRedis, type RedisLockOptions } from '../../../../lib/backends/redis
 import { type LockBackend, Locker } from '../../../../lib/core/index.js';
 import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
 import { type DeploymentOptions, RedisSentinel } from '../../../support/servers/redis-sentinel.js';
-import { LOCKER, type RedisServer } from '../../../support/servers/redis-server.js';
+import { LOCKER, type RedisConfig, type RedisServer } from '../../../support/servers/redis-server.js';
 import { SentinelServer } from '../../../support/servers/sentinel-server.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
 
@@ -14,13 +14,16 @@ export const DRIVERS = [
   ['ioredis 6', ioredis6 as unknown as typeof ioredis5],
 ] as const;
 
-type Address = Pick<SentinelServer, 'host' | 'port'>;
+interface Address {
+  readonly host: string;
+  readonly port: number;
+}
 
 /** A Sentinel deployment with the timing of production, and the clients of one test. */
 export class SentinelFixture {
   /** The warnings of all backends. */
   readonly warnings: string[] = [];
-  readonly #cleanups: (() => Promise<unknown>)[] = [];
+  readonly #cleanups: (() => unknown)[] = [];
 
   private constructor(
     readonly deployment: RedisSentinel,
@@ -38,7 +41,7 @@ export class SentinelFixture {
       await fixture.untilCaughtUp();
       await test(fixture);
     } finally {
-      await fixture.#closeClients().finally(() => fixture.deployment.stop());
+      await fixture.#stop();
     }
   }
 
@@ -50,6 +53,16 @@ export class SentinelFixture {
   through(sentinels: readonly Address[], options: ioredis5.RedisOptions = {}): RedisLockOptions {
     const addresses = sentinels.map(({ host, port }) => ({ host, port }));
     return { connection: { ...LOCKER, name: this.deployment.masterName, sentinels: addresses, ...options } };
+  }
+
+  /** Creates a client as an application would, with the defaults of ioredis. */
+  createClient(): ioredis5.Redis {
+    const sentinels = this.sentinels.map(({ host, port }) => ({ host, port }));
+    const client = new this.driver.Redis({ ...LOCKER, name: this.deployment.masterName, sentinels });
+    // The driver reports an error whenever it starts again with the first Sentinel.
+    client.on('error', () => undefined);
+    this.onEnd(() => client.disconnect());
+    return client;
   }
 
   /** Creates a Locker with its own backend, as another instance would have, and connects it. */
@@ -71,15 +84,15 @@ export class SentinelFixture {
   }
 
   /** Starts a Sentinel that names the current master for ever, because the servers reject its password. */
-  async startStaleSentinel(): Promise<SentinelServer> {
+  async startStaleSentinel(config: RedisConfig = {}): Promise<SentinelServer> {
     const { host, port } = await this.deployment.master();
-    const sentinel = await SentinelServer.start();
+    const sentinel = await SentinelServer.start({ config });
     this.onEnd(() => sentinel.stop());
     await sentinel.call('SENTINEL', 'MONITOR', this.deployment.masterName, host, port, 2);
     return sentinel;
   }
 
-  onEnd(cleanup: () => Promise<unknown>): void {
+  onEnd(cleanup: () => unknown): void {
     this.#cleanups.push(cleanup);
   }
 
@@ -104,22 +117,35 @@ export class SentinelFixture {
     for (const sentinel of this.sentinels) await sentinel.useDefaultTiming(deployment.masterName);
   }
 
+  /** A leader with a fresh report on the replica notices its promotion sooner than it would in production. */
+  untilReportsAreOld(leader: SentinelServer): Promise<void> {
+    return pollUntil('the reports on the replicas are a second old', async () => {
+      const { replicas } = await leader.reports(this.deployment.masterName);
+      return replicas.every((replica) => Number(replica['info-refresh']) > 1_000);
+    });
+  }
+
+  async expectLocksOn(server: RedisServer, locker: Locker): Promise<void> {
+    const stored = await locker.using('probe', () => server.administer((admin) => admin.exists('lock:probe')));
+    expect(stored).toBe(1);
+  }
+
   /** Asks `leader` for a failover, and returns the new master once `witness` names it. */
   async switchOver(leader: SentinelServer, witness: SentinelServer, ...args: string[]): Promise<RedisServer> {
     const { masterName, servers } = this.deployment;
     const oldPort = await witness.masterPort(masterName);
-    // A leader with a fresher report notices the promotion sooner than it would in production.
-    await pollUntil('the reports on the replicas are a second old', async () => {
-      const { replicas } = await leader.reports(masterName);
-      return replicas.every((replica) => Number(replica['info-refresh']) > 1_000);
-    });
+    await this.untilReportsAreOld(leader);
     await leader.call('SENTINEL', 'FAILOVER', masterName, ...args);
     await pollUntil('the Sentinel names a new master', async () => (await witness.masterPort(masterName)) !== oldPort);
     const newPort = await witness.masterPort(masterName);
     return servers.find(({ port }) => port === newPort)!;
   }
 
-  async #closeClients(): Promise<void> {
-    for (const cleanup of this.#cleanups.reverse()) await cleanup();
+  async #stop(): Promise<void> {
+    try {
+      for (const cleanup of this.#cleanups.reverse()) await cleanup();
+    } finally {
+      await this.deployment.stop();
+    }
   }
 }
