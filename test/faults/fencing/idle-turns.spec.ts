@@ -5,6 +5,7 @@ import { Locked, type LockModuleOptions, memory } from 'nestjs-locked';
 import { ENGINES, listClients } from '../../integration/fencing/clients/bank.fixture.js';
 import type { SqlClient, SqlDatabase } from '../../integration/fencing/clients/rules/rule.js';
 import { registeredClient, useSqlDatabase } from '../../integration/fencing/clients/rules/sql.fixture.js';
+import { typeOrmClients } from '../../integration/fencing/clients/typeorm/rules.fixture.js';
 import { Gate } from '../../integration/nest/gate.js';
 import { boot } from '../../integration/nest/support.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
@@ -50,7 +51,7 @@ function useClients(database: SqlDatabase) {
   const names = listClients(database.engine);
   if (database.engine === 'postgres') names.push('Drizzle and a joined pool');
   if (names.includes('Prisma')) names.push('Prisma and joinTransactions');
-  const subjects = names.map((name) => registeredClient(name, database));
+  const subjects = [...names.map((name) => registeredClient(name, database)), ...typeOrmClients(database)];
   const clients: SqlClient[] = [];
   const apps: INestApplicationContext[] = [];
 
@@ -68,7 +69,7 @@ function useClients(database: SqlDatabase) {
       clients.push(client);
       const Service = defineShop(id);
       const providers = [Service, ...(client.module.providers ?? [])];
-      const settings = { backend: memory(), lease: '4s', ...client.module.options, ...options };
+      const settings = { backend: memory(), lease: '4s', mysqlIdleTimeout: true, ...client.module.options, ...options };
       const app = await boot({ providers }, settings);
       apps.push(app);
       calls.push(() => scenario(app.get(Service), client, id));

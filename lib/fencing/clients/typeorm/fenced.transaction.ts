@@ -26,6 +26,7 @@ import { createEngineAdapter } from './engine.adapter.js';
 import { JoinedTransaction } from './joining/joined.transaction.js';
 import { routeQueries } from './joining/query.router.js';
 import { listEntered } from './joining/savepoint.stack.js';
+import { sendDirectly } from './joining/send-directly.js';
 import { connectFromPool } from './pool.js';
 import { runAndCommit, type FencedTransactionOptions, type OpenTransaction } from './transaction.js';
 
@@ -114,6 +115,7 @@ export async function fencedTransaction<T>(
       });
       monitor.unit = unit;
       unit.queries = monitor.running;
+      if (engine !== 'sqlite') unit.keepAliveWith((sql) => sendDirectly(transaction, sql));
       if (joins) monitor.joined = new JoinedTransaction(dataSource, monitor, engine, options.isolation);
       unit.listSavepoints = monitor.listSavepoints.bind(monitor);
       routeQueries(dataSource, monitor.runner, joins);
