@@ -33,6 +33,23 @@ describe('MySQL 8', () => {
     await allowed.close?.();
   });
 
+  it('finds the session of a statement that has timed out, and sends no other for its key', async () => {
+    const locker = new Locker(mysql({ url: server.url, table: 'stalled', createTable: true }));
+    const lock = (key: string) => locker.using(key, { wait: 0 }, () => 'granted');
+    const connection = await createConnection(server.url);
+    try {
+      await lock('stuck');
+      await connection.query('BEGIN');
+      await connection.query(`SELECT * FROM stalled WHERE name = 'stuck' FOR UPDATE`);
+      await expect(lock('stuck')).rejects.toThrow();
+      await expect(lock('stuck')).rejects.toThrow('still running earlier lock statements');
+      expect(await lock('other')).toBe('granted');
+    } finally {
+      await connection.end();
+      await locker.close({ drain: 0 });
+    }
+  }, 60_000);
+
   it('accepts every statement', async () => {
     const connection = await createConnection({ uri: server.url, charset: 'utf8mb4' });
     const failures: string[] = [];
