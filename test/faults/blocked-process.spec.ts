@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
 import type { Locker } from '../../lib/core/index.js';
-import { blockEventLoop } from '../../lib/testing/conformance/rule-context.js';
+import { blockEventLoop } from '../support/timing/block-event-loop.js';
 import { Lockers } from '../support/cli/lockers.js';
 import { IS_FULL_RUN } from '../support/rounds.js';
 import { type Server, startServer } from '../support/servers/start-server.js';

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { MemoryBackend } from '../../lib/backends/memory/index.js';
 import { type Hold, isBusy, type Lease, type LockBackend, Locker, type UsingOptions } from '../../lib/core/index.js';
-import { blockEventLoop } from '../../lib/testing/conformance/rule-context.js';
+import { blockEventLoop } from '../support/timing/block-event-loop.js';
 import { ensureConnected } from '../support/clients/ensure-connected.js';
 import { QuorumFixture } from '../support/fixtures/quorum.fixture.js';
 import { backendFromUrl } from '../support/clients/backend-from-url.js';

@@ -3,7 +3,7 @@ import { setImmediate, setTimeout as pause } from 'node:timers/promises';
 import { jest } from '@jest/globals';
 import { type Clock, Locker, systemClock } from '../../../lib/core/index.js';
 import { startWatchdog } from '../../../lib/core/util/watchdog.js';
-import { blockEventLoop } from '../../../lib/testing/conformance/rule-context.js';
+import { blockEventLoop } from '../../support/timing/block-event-loop.js';
 import { FaultyBackend } from './support/faulty-backend.js';
 import { gate, listenForWarnings, Fixture } from './support/fixture.js';
 

@@ -6,7 +6,7 @@ import { mongodb, type MongodbLockOptions } from '../../../../lib/backends/mongo
 import { MongodbAdapter } from '../../../../lib/backends/mongodb/mongodb.adapter.js';
 import { createSource } from '../../../../lib/backends/mongodb/mongodb.options.js';
 import { LockBusyError, Locker } from '../../../../lib/core/index.js';
-import { blockEventLoop } from '../../../../lib/testing/conformance/rule-context.js';
+import { blockEventLoop } from '../../../support/timing/block-event-loop.js';
 import { MongodbReplicaSet } from '../../../support/servers/mongodb-replica-set.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
 

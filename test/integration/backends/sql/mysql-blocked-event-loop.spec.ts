@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import { createPool } from 'mysql2';
 import { type Mysql2Pool, MysqlPool } from '../../../../lib/backends/sql/mysql/mysql.pool.js';
 import { AbandonedSessions } from '../../../../lib/backends/sql/pool/abandoned-sessions.js';
-import { blockEventLoop } from '../../../../lib/testing/conformance/rule-context.js';
+import { blockEventLoop } from '../../../support/timing/block-event-loop.js';
 import { SqlFixture } from '../../../support/fixtures/sql.fixture.js';
 
 const TIMEOUT_MS = 500;

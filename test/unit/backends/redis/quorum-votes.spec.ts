@@ -1,6 +1,6 @@
 import { MessageChannel } from 'node:worker_threads';
 import { collectVotes } from '../../../../lib/backends/redis/quorum/votes.js';
-import { blockEventLoop } from '../../../../lib/testing/conformance/rule-context.js';
+import { blockEventLoop } from '../../../support/timing/block-event-loop.js';
 
 describe('collectVotes()', () => {
   it('counts a reply that arrived while the event loop was blocked', async () => {
