@@ -1,4 +1,5 @@
 import { unwrapDriverError } from './diagnosis.js';
+import { SERIALIZABLE_ON_STANDBY_ERROR } from './postgres.diagnosis.js';
 
 const READ_ONLY_CODES: ReadonlySet<unknown> = new Set([
   '25006',
@@ -7,7 +8,11 @@ const READ_ONLY_CODES: ReadonlySet<unknown> = new Set([
   'ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION',
 ]);
 
-/** Whether PostgreSQL, MySQL or MariaDB has refused a statement because the server or the session is read-only. */
+/**
+ * Whether an error shows that its connection is read-only, as on a demoted primary. A pool would reuse that connection for
+ * as long as it is busy, and only a new one can reach the new primary.
+ */
 export function isReadOnlyError(error: unknown): boolean {
-  return READ_ONLY_CODES.has(unwrapDriverError(error).code);
+  const { code, message } = unwrapDriverError(error);
+  return READ_ONLY_CODES.has(code) || SERIALIZABLE_ON_STANDBY_ERROR.test(String(message));
 }

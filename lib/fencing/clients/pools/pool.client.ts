@@ -1,4 +1,4 @@
-import { isReadOnlyServer } from '../../check/read-only-server.js';
+import { isReadOnlyError } from '../../../sql-common/read-only.js';
 import { type PoolControl, type WatchedTransaction, withHooks } from '../../transaction/client/client-adapter.js';
 import type { StatementMonitor } from '../../transaction/statements/statement.monitor.js';
 import type { Methods, TransactionClient } from '../../transaction/client/transaction-client.js';
@@ -64,7 +64,7 @@ async function runOnConnection(
     await work(connection);
     await connection.query('COMMIT');
   } catch (error) {
-    await connection.query('ROLLBACK').then(isReadOnlyServer(error) ? destroy : release, destroy);
+    await connection.query('ROLLBACK').then(isReadOnlyError(error) ? destroy : release, destroy);
     throw error;
   }
   await release();

@@ -1,7 +1,7 @@
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../../core/contract/errors.js';
 import type { SqlEngine } from '../../../sql-common/engine.js';
-import { isReadOnlyServer } from '../../check/read-only-server.js';
+import { isReadOnlyError } from '../../../sql-common/read-only.js';
 import { warnAfterCommit } from '../../transaction/transaction.errors.js';
 import { guardAgainstDeadlock } from './deadlock.guard.js';
 import { type PgClient, PostgresConnection, watchShutdown } from './postgres.connection.js';
@@ -93,7 +93,7 @@ export async function beginTransaction(
     return { monitor, connection, postgres, checked, close };
   } catch (error) {
     await rollBack(runner);
-    if (isReadOnlyServer(error)) await destroyConnection(runner);
+    if (isReadOnlyError(error)) await destroyConnection(runner);
     await close();
     throw error;
   }
