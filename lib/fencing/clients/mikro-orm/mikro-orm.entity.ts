@@ -24,8 +24,9 @@ export interface Property {
   readonly object?: boolean;
 }
 
-interface Metadata {
+export interface Metadata {
   readonly class: object;
+  readonly className: string;
   readonly root: Metadata;
   readonly props: readonly Property[];
   readonly relations: readonly Property[];
@@ -44,6 +45,8 @@ interface State {
   __originalEntityData?: Values;
   __initialized: boolean;
   readonly __managed?: boolean;
+  /** Whether a query for this entity type flushes first, in MikroORM 6. */
+  __touched?: boolean;
   /** Overrides whether a relation to the entity is serialized as an object. An INSERT sets it on related entities. */
   __populated?: boolean;
   __em: unknown;
@@ -141,4 +144,22 @@ export function isUnloaded(value: unknown): boolean {
 export function listProperties(entity: Entity): Property[] {
   const isComputed = ({ getter, persist }: Property): boolean => getter === true && persist === false;
   return getState(entity).__meta.props.filter((prop) => !prop.primary && !prop.embedded && !isComputed(prop));
+}
+
+/** Includes the new entities that a flush would reach through a relation. */
+export function listEntities(em: EntityOwner): Entity[] {
+  const entities = new Set([...getIdentityMap(em), ...em.getUnitOfWork(false).getPersistStack()]);
+  for (const entity of entities) {
+    for (const { name } of getState(entity).__meta.relations) {
+      const value = entity[name];
+      for (const target of isCollection(value) ? value.getItems(false) : [getTarget(value)])
+        if (target) entities.add(target);
+    }
+  }
+  return [...entities];
+}
+
+export function isNew(entity: Entity): boolean {
+  const { __initialized: isInitialized, __originalEntityData: snapshot } = getState(entity);
+  return isInitialized && !snapshot;
 }

@@ -1,33 +1,40 @@
 // A joined method flushes at its end, as it would in its own transaction. Otherwise the next one's SQL misses its changes.
 
 import { hasMethods, type Methods } from '../../transaction/client/transaction-client.js';
-import {
-  type Entity,
-  type EntityOwner,
-  getIdentityMap,
-  getState,
-  getTarget,
-  isCollection,
-} from './mikro-orm.entity.js';
+import { guardFlushes } from './mikro-orm.branches.js';
+import { type Entity, type EntityOwner, getState, isCollection, isNew, listEntities } from './mikro-orm.entity.js';
 
 type Manager = EntityOwner & Methods<'flush'> & { getEventManager(): object };
 
 /** With one of these, a property needs no value in a new entity. */
 const OPTIONAL_FLAGS = ['nullable', 'autoincrement', 'onCreate', 'generated', 'default', 'defaultRaw'];
 
-/** Does not flush changes that the caller has begun, or that it may still complete. */
-export async function flushAfter(em: Manager, body: () => unknown): Promise<unknown> {
-  if (hasChanges(em)) return await body();
-  const result = await body();
-  // The caller may still move an orphan to another owner.
-  if (em.getUnitOfWork(false).getOrphanRemoveStack().size > 0) return result;
-  if (listEntities(em).some((entity) => lacksValue(em, entity) || (isNew(entity) && derivesValues(em, entity))))
-    return result;
-  await em.flush().catch((error: unknown) => {
-    // A hook has called the method, and the running flush cannot be nested. The next one writes the changes.
+/**
+ * Does not flush changes that the caller has begun, or that it may still complete.
+ *
+ * @param em The manager of the transaction `tx`, or of a savepoint in it.
+ */
+export async function flushAfter(em: Manager, tx: object, body: () => unknown): Promise<unknown> {
+  const guard = guardFlushes(em, tx);
+  const callerHasChanges = hasChanges(em);
+  const result = await guard.runMethod(body);
+  if (callerHasChanges) return result;
+  try {
+    await guard.flushIf(
+      () => isComplete(em),
+      () => em.flush(),
+    );
+  } catch (error) {
+    // A hook has called the method, in a flush that began before the guard. The next flush writes the changes.
     if (!(error instanceof Error && error.message.includes('from inside lifecycle hook'))) throw error;
-  });
+  }
   return result;
+}
+
+function isComplete(em: Manager): boolean {
+  // The caller may still move an orphan to another owner.
+  if (em.getUnitOfWork(false).getOrphanRemoveStack().size > 0) return false;
+  return !listEntities(em).some((entity) => lacksValue(em, entity) || (isNew(entity) && derivesValues(em, entity)));
 }
 
 /** MikroORM's own `computeChangeSets()` would run hooks, and validate the new entities. */
@@ -43,24 +50,6 @@ function hasChanges(em: EntityOwner): boolean {
     return Object.keys(changes).length > 0 || values.some((value) => isCollection(value) && value.isDirty());
   };
   return uow.getRemoveStack().size + uow.getOrphanRemoveStack().size > 0 || listEntities(em).some(isChanged);
-}
-
-/** Includes the new entities that a flush would reach through a relation. */
-function listEntities(em: EntityOwner): Entity[] {
-  const entities = new Set([...getIdentityMap(em), ...em.getUnitOfWork(false).getPersistStack()]);
-  for (const entity of entities) {
-    for (const { name } of getState(entity).__meta.relations) {
-      const value = entity[name];
-      for (const target of isCollection(value) ? value.getItems(false) : [getTarget(value)])
-        if (target) entities.add(target);
-    }
-  }
-  return [...entities];
-}
-
-function isNew(entity: Entity): boolean {
-  const { __initialized: isInitialized, __originalEntityData: snapshot } = getState(entity);
-  return isInitialized && !snapshot;
 }
 
 /** A stored entity lacks only a value that was set to `null`. */

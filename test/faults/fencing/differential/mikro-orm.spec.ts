@@ -5,6 +5,7 @@ import { runNode } from '../../../support/processes/run-node.js';
 import { IS_FULL_RUN, SEED } from '../../../support/rounds.js';
 
 const SCRIPT = 'test/faults/fencing/differential/mikro-orm.child.mjs';
+const BRANCHES_SCRIPT = 'test/faults/fencing/differential/mikro-orm-branches.child.mjs';
 const SEED_COUNT = Number(process.env['DIFFERENTIAL_SEEDS'] ?? (IS_FULL_RUN ? 3 : 1));
 const BUILD = process.env['DIFFERENTIAL_BUILD'] ?? '.';
 const SEEDS = Array.from({ length: SEED_COUNT }, (_, i) => SEED + i);
@@ -72,4 +73,23 @@ describe.each(IS_FULL_RUN ? [6, 7] : [6])('like em.transactional() of MikroORM %
   it.each(SEEDS)('runs the programs of seed %i', (seed) => {
     expect(differences[seed]).toEqual([]);
   });
+});
+
+describe.each(IS_FULL_RUN ? [6, 7] : [6])('with MikroORM %i, parallel branches with joined methods', (version) => {
+  it.each(SEEDS)(
+    'store what their changes store one after the other, with seed %i',
+    async (seed) => {
+      const program = version === 7 ? await installForChild('clients') : process.execPath;
+      await bank.query('DELETE FROM nestjs_locked_fences');
+      const options = { url: bank.adminUrl, version, seeds: [seed], count: IS_FULL_RUN ? 100 : 25, build: BUILD };
+      // pg deprecates the parallel queries of MikroORM 6.
+      const { code, output } = await runNode(['--no-deprecation', BRANCHES_SCRIPT, JSON.stringify(options)], {
+        program,
+      });
+      if (code !== 0) throw new Error(output);
+
+      expect(JSON.parse(output)).toEqual({ [seed]: [] });
+    },
+    600_000,
+  );
 });

@@ -1,0 +1,47 @@
+// The internals of MikroORM's unit of work that protect one branch's changes from another branch's flush.
+
+import type { Collection, Entity, EntityOwner, Values } from './mikro-orm.entity.js';
+
+/** The consequence of a missing private method. */
+export const LOST_CHANGE = "a change can be lost if it is made during another branch's flush";
+
+export interface ChangeSet {
+  readonly type: string;
+  readonly entity: Entity;
+  /** The values that the statement writes. The values that the database returns are added to them. */
+  readonly payload: Values;
+  /** The snapshot from which `payload` was computed. */
+  readonly originalEntity?: Values;
+  /** The change sets for the parent tables, with table-per-type inheritance in MikroORM 7. */
+  readonly tptChangeSets?: readonly ChangeSet[];
+  readonly persisted: boolean;
+}
+
+/** Values that a flush has taken out of an entity, to write them with a later statement. */
+type ExtraUpdate = readonly [
+  entity: Entity,
+  names: string | string[],
+  values: unknown,
+  changeSet: ChangeSet | undefined,
+  type: string,
+];
+
+export type UnitOfWork = ReturnType<EntityOwner['getUnitOfWork']> & {
+  persist(entity: Entity, visited: undefined, options: { cascade: false }): void;
+  remove(entity: Entity, visited: undefined, options: { cascade: false }): void;
+  scheduleOrphanRemoval(entity: Entity): void;
+  clearActionsQueue(): void;
+  getChangeSets(): ChangeSet[];
+  getCollectionUpdates(): Collection[];
+  getExtraUpdates(): Set<ExtraUpdate>;
+  getChangeSetPersister(): object;
+};
+
+/** Makes the transaction fail. `action` says what a branch has done to `entity`, as in "reloaded". */
+export type ReportConflict = (entity: Entity, action: string) => void;
+
+export const getUnitOfWork = (em: EntityOwner): UnitOfWork => em.getUnitOfWork(false) as UnitOfWork;
+
+export function listPending(uow: UnitOfWork): Entity[] {
+  return [...uow.getPersistStack(), ...uow.getRemoveStack(), ...uow.getOrphanRemoveStack()];
+}
