@@ -13,6 +13,7 @@ import type { LockBackend } from '../contract/backend.js';
 import { OPERATION_TIMEOUT_MS } from '../contract/deadline.js';
 import { isOutage } from '../contract/errors.js';
 import type { Clock } from '../util/clock.js';
+import { sleep } from '../util/retry.js';
 import type { RequestClock } from './request-clock.js';
 import { RequestLimiter, type WaitOptions } from './request-limiter.js';
 
@@ -28,6 +29,7 @@ export interface RoundTripMeter {
 }
 
 const MIN_LIMIT = 32;
+const EXPIRIES_PER_TURN = 32;
 /**
  * A reply is quick if other requests have delayed it by less than `queueing`, and it took less than `total`. Both are
  * shares of the operation timeout. They are small, because the limit doubles once more before slow replies arrive.
@@ -36,6 +38,7 @@ const QUICK_REPLY = { queueing: 1 / 10, total: 1 / 3 };
 
 export class Admission {
   readonly #limiter: RequestLimiter;
+  readonly #expiries: RequestLimiter;
   /** The round trip without a burst. */
   #baseRoundTripMs = Infinity;
   /** Since when requests have been in flight without any reply, in monotonic time minus the blocked time. */
@@ -48,6 +51,7 @@ export class Admission {
     private readonly timeoutMs: number,
   ) {
     this.#limiter = new RequestLimiter(clock, MIN_LIMIT);
+    this.#expiries = new RequestLimiter(clock, EXPIRIES_PER_TURN);
   }
 
   static createIfNeeded(
@@ -101,6 +105,17 @@ export class Admission {
     const isSilent = this.#getResponsiveTime() - this.#silentSince >= this.timeoutMs;
     if (isSilent && isOutage(error)) this.#limiter.rejectOverdue(this.timeoutMs, error);
     this.#leave(this.#limiter.limit - 1);
+  }
+
+  /**
+   * Calls `expire` now or in a later turn of the event loop. The waits of a burst end together, and creating and handling
+   * thousands of errors in one turn would block the renewals for seconds.
+   */
+  paceExpiry(expire: () => void): void {
+    void this.#expiries.run(() => {
+      expire();
+      return sleep(1, { clock: this.clock, keepAlive: true });
+    });
   }
 
   #enter(): void {

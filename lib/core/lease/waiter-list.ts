@@ -288,6 +288,16 @@ export class WaiterList<Granted> {
   }
 
   #onTimer(now: number): void {
+    const { client, clock } = this.context;
+    if (client.admission && this.requests.admissionWait) {
+      this.#clearTimer();
+      client.admission.paceExpiry(() => this.#rejectTimedOut(clock.mono()));
+    } else {
+      this.#rejectTimedOut(now);
+    }
+  }
+
+  #rejectTimedOut(now: number): void {
     this.#clearTimer();
     let hasRejected = false;
     for (const waiter of [...this.#waiters]) {

@@ -161,7 +161,9 @@ describe('a burst of free keys', () => {
     expect(served).toBeGreaterThan(0.95 * 200 * 15);
     expect(failed).toEqual({ [OVERLOADED]: 10_000 - served });
     expect(calls.getDurations(OVERLOADED).min).toBeGreaterThanOrEqual(WAIT_MS);
-    expect(calls.getDurations(OVERLOADED).max).toBeLessThan(WAIT_MS + 100);
+    expect(calls.getDurations(OVERLOADED).max).toBeLessThan(WAIT_MS + 500);
+    // The errors must not all be created in one turn of the event loop.
+    expect(calls.getDurations(OVERLOADED).max - calls.getDurations(OVERLOADED).min).toBeGreaterThan(100);
   });
 
   it('loses no short lease, even with a long `operationTimeout`', async () => {
