@@ -125,8 +125,8 @@ export const DESCRIPTIONS = {
     'The template names a parameter in the style of a route, as in `orders/:id`. Calls with different values share one lock. Write a placeholder: `orders/<id>`.',
   ],
   'key-unfilled-template': [
-    'The key … looks like a template',
-    'Only decorators fill in placeholders. Build the key with `formatKey`.',
+    'The lock key … looks like a template',
+    'A key that is built in code has `<id>` or `${id}` as literal text. All such calls share one lock, and do not exclude a method with that template. [Build the key with `formatKey`](../guides/locks/keys.md#build-a-key-in-code).',
   ],
   'key-renamed-parameter': [
     'Key template … may lock the wrong argument',
@@ -198,17 +198,20 @@ export const DESCRIPTIONS = {
   ],
   'module-unlocked-override': [
     'These methods override a @Locked method',
-    'They run without a lock. Add `@Locked` to the overrides.',
+    "Add `@Locked` to an override only if it does not call the base method. Another decorator can hide a call of `super` from the check. That call is locked, and a second `@Locked` would stop a job with `once: 'tick'`, so move the other decorator to the base method instead.",
   ],
   'module-missing-internal': [
     'nestjs-locked relies on …',
-    'Another package has changed its internals, so event handlers share a lease, or jobs lose their locks at shutdown. Upgrade this package.',
+    'Another package or Node has changed its internals, so event handlers share a lease, jobs lose their locks at shutdown, or a cancelled download keeps its lock. Upgrade this package.',
   ],
   'module-batch-under-lock': [
     'Calls of … cannot share a run',
-    'A call that holds another lock runs alone. Call the method outside that lock.',
+    'Ten calls of a method with `batch` are waiting for one key while their callers hold other locks, so [each runs alone](batch.md#which-calls-share-a-run). Call the method before or after the other lock.',
   ],
-  'module-nestjs-version': ['NestJS … is not supported', 'Upgrade to NestJS 11 or 12.'],
+  'module-nestjs-version': [
+    'NestJS 10 and older are not supported',
+    'At shutdown, a database connection can close while a locked method still runs, so its transaction rolls back. Upgrade to NestJS 11 or 12.',
+  ],
   'mongodb-no-ttl-index': [
     'The MongoDB collection … has no TTL index',
     'The backend could not create the index, and `detail` says why. Locks work, but the documents of idle keys are never deleted. [Grant `createIndex`](../backends/mongodb.md#privileges-and-startup-checks), or run the command in the message.',
@@ -217,7 +220,10 @@ export const DESCRIPTIONS = {
     'This MongoDB cluster is sharded',
     "A `mongos` whose clock is ahead can grant a lock that is still held. [Keep the routers' clocks in sync](../backends/mongodb.md#sharded-clusters), and use fencing.",
   ],
-  'mongodb-driver-version': ['mongodb … drops the write concern', 'Upgrade the driver.'],
+  'mongodb-driver-version': [
+    'The MongoDB driver discards the write concern of locks',
+    'A failover or a crash can then give a key two holders. Upgrade `mongodb` to 6.13.1 or later, or remove `timeoutMS`.',
+  ],
   'redis-eviction': [
     'Redis may evict locks',
     'When its memory is full, Redis may delete a lock that is held. Set `maxmemory-policy` to `noeviction`, or use another server for locks.',
@@ -255,15 +261,21 @@ export const DESCRIPTIONS = {
     'The user is restricted to a namespace, and lacks these commands. Grant the [required privileges](../../SECURITY.md).',
   ],
   'redis-connection-ignored': [
-    '`connection` has no address',
-    'The backend connects to localhost. Use `url` or `client`.',
+    '`connection` … is ignored, so locks are kept on localhost',
+    'Instances on different hosts do not exclude each other. Use `url` or `client`, and stop the old processes first.',
   ],
   'redis-connection-default': [
-    '`connection` has no address',
-    'The ignored address is the default one. Use `url` or `client`.',
+    '`connection` … is ignored, so locks are kept on localhost',
+    'The ignored address is the default one, so locks work until it changes. Use `url` or `client`.',
   ],
-  'redis-sentinel-unwatched': ['No Sentinel can be watched', 'A planned failover can give a key two holders.'],
-  'redis-sentinel-client': ['A Sentinel client cannot follow a planned failover', 'Use `url` or `connection`.'],
+  'redis-sentinel-unwatched': [
+    'No Sentinel can be watched for failovers',
+    'Locks work, but `SENTINEL FAILOVER` can give a key two holders. The message has the reason for each Sentinel. Make them reachable, and grant the [required privileges](../../SECURITY.md#sentinel-privileges).',
+  ],
+  'redis-sentinel-client': [
+    'The Redis `client` uses Sentinel',
+    '`SENTINEL FAILOVER` can give a key two holders. Use `url` or `connection`, which follow a planned failover.',
+  ],
   'reentrancy-unawaited-call': [
     '… its holder does not seem to wait for that call',
     'Unsafe, unless the holder [waits in a way that the check cannot see](edge-cases.md#the-check-for-unawaited-calls). Start the call inside `detached()`, or set `reentrant: false`. If the holder does wait, set `reentrant: true`.',
@@ -356,5 +368,8 @@ export const DESCRIPTIONS = {
     'ZooKeeper negotiated a session timeout of …',
     "The servers do not allow the requested `session`. Their value decides how long the locks of a dead process remain. Set `session` between the servers' `minSessionTimeout` and `maxSessionTimeout`, or change those limits.",
   ],
-  'zookeeper-hosts-in-chroot': ['The chroot contains a comma', 'Write the chroot once, after the last host.'],
+  'zookeeper-hosts-in-chroot': [
+    'The chroot of the ZooKeeper URL contains a comma',
+    'Another order of the hosts gives another chroot, and so a second holder. Write the chroot once, after the last host, and stop the old processes first.',
+  ],
 };

@@ -58,7 +58,7 @@ export const WARNINGS = {
   'module-nestjs-version': 'notice',
   'mongodb-no-ttl-index': 'notice',
   'mongodb-sharded': 'notice',
-  'mongodb-driver-version': 'notice',
+  'mongodb-driver-version': 'unsafe',
   'redis-eviction': 'error',
   'redis-key-prefix': 'unsafe',
   'redis-duplicate-nodes': 'error',

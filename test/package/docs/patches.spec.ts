@@ -24,6 +24,7 @@ const OWN_OBJECTS: readonly string[] = [
   'prepare *',
   'query.checks onRolledBack',
   'quorum.node *',
+  'read-only-check *',
   'recorded-run beforeShutdownRelease',
   'redis-address *',
   'source.tokenizer updateContext',

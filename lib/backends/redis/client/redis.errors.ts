@@ -76,6 +76,10 @@ const KNOWN_ERRORS: readonly (readonly [RegExp, string])[] = [
     /^(NOREPLICAS|MASTERDOWN)/,
     'Redis currently rejects writes. A failover is in progress, or too few replicas are connected.',
   ],
+  [
+    /^Failover in progress/,
+    'A Sentinel is replacing the Redis master, and the new one has not been reached yet. Try again shortly.',
+  ],
   [/^LOADING/, 'Redis is still loading its data. Try again shortly.'],
   [
     /^MOVED/,
