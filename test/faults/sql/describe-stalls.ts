@@ -7,7 +7,10 @@ import type { SqlServer } from '../../support/servers/sql-server.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 
 const POOL_SIZE = 5;
-/** The pool, one abandoned session more than its size, and the connection for LISTEN. */
+/**
+ * The pool, one abandoned session more than its size, and the connection for LISTEN. It applies to a process that holds
+ * no stalled lease, and calls either one key or a new key each time.
+ */
 export const MAX_SESSIONS = 2 * POOL_SIZE + 2;
 export const STALLED = /still running earlier lock statements/;
 /** Each call takes about one timeout, and could abandon a session. */
@@ -64,7 +67,7 @@ export function describeStalledStandby(start: () => Promise<SqlReplication>): vo
     afterEach(() => servers.resumeStandby());
     afterAll(() => servers.stop());
 
-    it('limits its sessions, names the cause, and recovers', async () => {
+    it('limits its sessions, names the cause, answers pings, and recovers', async () => {
       const locker = createLocker(servers.primary.url);
       await lockOnce(locker, 'before');
       servers.stallStandby();
@@ -73,6 +76,8 @@ export function describeStalledStandby(start: () => Promise<SqlReplication>): vo
 
       expect(await countSessions(servers.primary)).toBeLessThanOrEqual(MAX_SESSIONS);
       expect(messages).toContainEqual(expect.stringMatching(STALLED));
+      await expect(lockOnce(locker, 'last')).rejects.toThrow();
+      await locker.ping();
       await servers.resumeStandby();
       await untilLocksWork(locker);
     }, 60_000);

@@ -1,3 +1,4 @@
+import { describeLockedRows } from '../../support/fixtures/describe-locked-rows.js';
 import { createLockTables } from '../../support/fixtures/sql.fixture.js';
 import { startPgBouncer } from '../../support/servers/pg-bouncer.js';
 import { type SqlServer, startSqlServer } from '../../support/servers/sql-server.js';
@@ -69,6 +70,8 @@ describe.each([
     await other.release();
     expect(await locker.using('stuck', { wait: '30s' }, () => 'granted')).toBe('granted');
   }, 60_000);
+
+  describeLockedRows(engine, () => server.adminUrl);
 });
 
 describe('postgres, while the table is locked', () => {

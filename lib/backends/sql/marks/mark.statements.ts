@@ -1,4 +1,4 @@
-import { sliceStatement } from '../table/common.statements.js';
+import { plainPurgeSql, type PurgeSql, sliceStatement } from '../table/common.statements.js';
 import type { SqlTag } from '../table/statement.js';
 
 /** The engine-specific SQL of the marks table. */
@@ -11,6 +11,7 @@ export interface MarkDialect {
   readonly sql: SqlTag;
   /** The cast that a numeric parameter needs, if any. */
   readonly asBigint: string;
+  readonly purgeSql?: PurgeSql;
   /** The conflict clause of the INSERT. It overwrites an existing row only if that row has expired. */
   readonly orReplaceExpired: (table: string) => string;
 }
@@ -28,8 +29,12 @@ export function buildMarkTableDdl(table: string, { types, tableOptions }: MarkDi
  * The statements of the marks table, for every engine. `table` is already quoted. The caller reads a mark back to see
  * whether a write took effect, because engines and drivers count changed rows differently.
  */
-export function markStatements(table: string, { now, sql, asBigint, orReplaceExpired }: MarkDialect) {
+export function markStatements(
+  table: string,
+  { now, sql, asBigint, purgeSql = plainPurgeSql, orReplaceExpired }: MarkDialect,
+) {
   const mark = `(SELECT mark FROM ${table} WHERE name = :key AND ends_at > ${now})`;
+  const isExpired = `ends_at <= ${now}`;
   return {
     read: sql('key')`SELECT ${{ now, mark }}`,
 
@@ -43,8 +48,8 @@ WHERE name = :key AND mark = :expected AND ends_at > ${now}`,
 
     slice: sliceStatement(sql, table),
 
-    purge: sql('after', 'to')`DELETE FROM ${table} WHERE name > :after AND name <= :to AND ends_at <= ${now}`,
+    purge: sql('after', 'to')`${purgeSql(table, 'name > :after AND name <= :to', isExpired)}`,
 
-    purgeRest: sql('after')`DELETE FROM ${table} WHERE name > :after AND ends_at <= ${now}`,
+    purgeRest: sql('after')`${purgeSql(table, 'name > :after', isExpired)}`,
   };
 }

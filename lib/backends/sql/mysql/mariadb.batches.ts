@@ -108,7 +108,7 @@ function createBatchStatement(
   return {
     async run(batch) {
       const values = statement.bind({ rows: encodeBatch(batch) });
-      const { result, sent } = await pool.execute({ text: statement.text, values });
+      const { result, sent } = await pool.execute({ text: statement.text, values, isVital: statement.isVital });
       const rows = (result as unknown[][]).map(statement.read);
       return new Map(
         rows.map(({ key, owner, first, turns, remainingMs }) => [

@@ -1,7 +1,12 @@
 import { systemClock } from '../../../core/util/clock.js';
 import { startWatchdog } from '../../../core/util/watchdog.js';
 import type { SentAt } from '../table/lock-table.js';
-import { type AbandonedSessions, type ActiveSessions, createStalledError } from '../pool/abandoned-sessions.js';
+import {
+  type AbandonedSessions,
+  type ActiveSessions,
+  createStalledError,
+  type LimitedQuery,
+} from '../pool/abandoned-sessions.js';
 import { ConnectionMonitor } from '../pool/connection-monitor.js';
 import { CLOSE_TIMEOUT_MS } from '../pool/server.js';
 import { markAsUnsent } from '../pool/known-outcomes.js';
@@ -15,11 +20,8 @@ const RETURNS_ROWS = /^(SELECT|SET STATEMENT)/;
 const LIST_ACTIVE_SESSIONS = `SELECT ID, 1000 * (TIME + 1) FROM information_schema.PROCESSLIST
 WHERE COMMAND IN ('Prepare', 'Execute', 'Query', 'Killed') AND ID <> CONNECTION_ID()`;
 
-export interface MysqlQuery {
-  readonly text: string;
+export interface MysqlQuery extends LimitedQuery {
   readonly values?: readonly unknown[];
-  /** Set if the statement concerns a single key. */
-  readonly key?: string | undefined;
 }
 
 /** The subset of a mysql2 pool that the backend uses. Each connection caches its prepared statements. */
@@ -84,12 +86,11 @@ export class MysqlPool {
    * @param blockMs how long the statement is meant to wait in the server, in addition to the timeout
    */
   execute(
-    { text, values = [], key }: MysqlQuery,
+    query: MysqlQuery,
     pinned?: PinnedConnection,
     blockMs = 0,
   ): Promise<{ readonly result: unknown; readonly sent: SentAt }> {
     return new Promise((resolve, reject) => {
-      const subject = key ?? text;
       let connection: DriverConnection | undefined;
       let sentAt: SentAt | undefined;
       let isTimedOut = false;
@@ -100,7 +101,7 @@ export class MysqlPool {
         isTimedOut = true;
         if (connection) this.#destroy(connection);
         const error = createTimeoutError('statement', timeoutMs);
-        if (sentAt !== undefined) this.abandoned.recordEnd({ sessionId: connection?.threadId, subject, sentAt });
+        if (sentAt !== undefined) this.abandoned.recordEnd({ sessionId: connection?.threadId, query, sentAt });
         reject(sentAt === undefined ? markAsUnsent(error) : error);
       });
       const finish = (acquired: DriverConnection, error: Error | null): void => {
@@ -116,7 +117,7 @@ export class MysqlPool {
         const sent = this.#monitor.recordSend(acquired);
         sentAt = sent;
         this.abandoned.recordStart();
-        this.#send(acquired, text, values, (error, result) => {
+        this.#send(acquired, query.text, query.values ?? [], (error, result) => {
           if (isTimedOut) return;
           this.abandoned.recordEnd();
           finish(acquired, error);
@@ -126,7 +127,7 @@ export class MysqlPool {
       const sendUnlessStalled = async (acquired: DriverConnection): Promise<void> => {
         try {
           await this.abandoned.refresh(() => this.#listActiveSessions(acquired));
-          if (this.abandoned.blocks(subject)) throw createStalledError();
+          if (this.abandoned.blocks(query)) throw createStalledError();
           if (!isTimedOut) send(acquired);
         } catch (error) {
           if (!isTimedOut) finish(acquired, error as Error);
@@ -152,7 +153,7 @@ export class MysqlPool {
         connection = acquired;
         if (pinned) pinned.connection = acquired;
         this.#track(acquired);
-        if (this.abandoned.blocks(subject)) void sendUnlessStalled(acquired);
+        if (this.abandoned.blocks(query)) void sendUnlessStalled(acquired);
         else send(acquired);
       };
       if (pinned?.connection) onConnection(null, pinned.connection);

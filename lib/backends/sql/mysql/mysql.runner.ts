@@ -54,7 +54,12 @@ export class MysqlRunner {
   }
 
   #run<P extends string>(priority: Priority, statement: Statement<P>, params: Params<P>, hasWaited = false) {
-    const query = { text: statement.text, values: statement.bind(params), key: findKey(params) };
+    const query = {
+      text: statement.text,
+      values: statement.bind(params),
+      key: findKey(params),
+      isVital: statement.isVital,
+    };
     return this.execute(priority, query, hasWaited);
   }
 }

@@ -13,7 +13,8 @@ import {
   sharedMarkerSql,
 } from '../table/lock-row.js';
 import { maintenanceStatements, rowColumns, snapshotColumns, writeProbeStatement } from '../table/common.statements.js';
-import { sqlTag } from '../table/statement.js';
+import { asVital, sqlTag } from '../table/statement.js';
+import { purgeSql } from './mysql.purge.js';
 import { MAX_LENGTH_IF_RESERVED } from './owner-column.js';
 import { LOCK_TERM, UNLOCK_TERM } from './session-lock.statements.js';
 
@@ -52,6 +53,7 @@ export const mysqlMarkDialect: MarkDialect = {
   tableOptions: ' ENGINE=InnoDB',
   sql,
   asBigint: '',
+  purgeSql,
   orReplaceExpired: () => `ON DUPLICATE KEY UPDATE
   mark = IF(ends_at <= ${NOW}, VALUES(mark), mark),
   ends_at = IF(ends_at <= ${NOW}, VALUES(ends_at), ends_at)`,
@@ -219,8 +221,12 @@ ON DUPLICATE KEY UPDATE name = name`,
      * Extends the lease. It matches only the current holder's unexpired row, so a late renewal cannot revive a lost
      * lease.
      */
-    renew: sql('key', 'name', 'leaseMs')`UPDATE ${table} SET expires_at = ${extendedExpiry} + 0 * LAST_INSERT_ID(1)
-WHERE name = :key AND ${HOLDER} = :name AND expires_at > ${NOW}`,
+    renew: asVital(sql(
+      'key',
+      'name',
+      'leaseMs',
+    )`UPDATE ${table} SET expires_at = ${extendedExpiry} + 0 * LAST_INSERT_ID(1)
+WHERE name = :key AND ${HOLDER} = :name AND expires_at > ${NOW}`),
 
     /**
      * Fast path of `release`. It matches only the holder's unexpired row with no queue and no wait marker, so it cannot
@@ -287,7 +293,7 @@ WHERE name = :key AND expires_at > ${NOW}`,
     waitForRoom: sql('key', 'waitedMs')`UPDATE ${table} SET wanted_until = :waitedMs - ${NOW}
 WHERE name = :key AND expires_at > ${NOW} AND wanted_until <= ${NOW} + ${MARKER_GRACE_MS} AND ${OVERFLOW_MS} < :waitedMs`,
 
-    ...maintenanceStatements(sql, table, NOW),
+    ...maintenanceStatements(sql, table, NOW, { purgeSql }),
     writeProbe: writeProbeStatement(sql, table),
   };
 }
@@ -336,11 +342,13 @@ RETURNING ${resultColumns}`;
      * nothing is ever inserted. It skips locked rows, because a key with waiters would otherwise often fail the batch.
      * The join order and the index are fixed, because a scan would lock the rows of other keys.
      */
-    renewMany: upsert(
-      `NULL, 0, 0, ${extendExpiry('lease')}`,
-      'expires_at = VALUES(expires_at)',
-      ` STRAIGHT_JOIN ${table} AS held FORCE INDEX (PRIMARY) ON held.name = UNHEX(hex_name)
+    renewMany: asVital(
+      upsert(
+        `NULL, 0, 0, ${extendExpiry('lease')}`,
+        'expires_at = VALUES(expires_at)',
+        ` STRAIGHT_JOIN ${table} AS held FORCE INDEX (PRIMARY) ON held.name = UNHEX(hex_name)
 WHERE ${HOLDER} = who AND expires_at > ${NOW} FOR UPDATE SKIP LOCKED`,
+      ),
     ),
 
     /** Returns the keys that `renew` would not match. It does not wait for locked rows. */

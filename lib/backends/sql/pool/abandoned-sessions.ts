@@ -7,6 +7,7 @@
  *
  * - A statement is refused while an abandoned session waits for the same key.
  * - If the sessions wait for different keys, the cause is not one locked row. They then count against the pool's size.
+ * - A full pool still admits a vital statement (a renewal or a ping), until one with the same SQL has been abandoned.
  *
  * Before it refuses a statement, the pool asks the server which sessions are still running, on that statement's own
  * connection. After a failover, or behind a pooler, the server does not know them, so the statement is sent at once.
@@ -19,12 +20,20 @@ import { systemClock } from '../../../core/util/clock.js';
 import { ServerStalledError } from '../../../sql-common/diagnosis.js';
 import { markAsUnsent } from './known-outcomes.js';
 
+/** What the limit needs to know about a statement. */
+export interface LimitedQuery {
+  readonly text: string;
+  /** Set if the statement concerns a single key. */
+  readonly key?: string | undefined;
+  /** See `asVital`. */
+  readonly isVital?: boolean | undefined;
+}
+
 /** A statement that has been sent. */
 export interface SentStatement {
   /** The server's ID of the session, if the driver knows it. */
   readonly sessionId: number | undefined;
-  /** The statement's key, or its SQL if it has no single key. */
-  readonly subject: string;
+  readonly query: LimitedQuery;
   readonly sentAt: number;
 }
 
@@ -39,11 +48,15 @@ export class AbandonedSessions {
   constructor(private readonly poolSize: number) {}
 
   /** Whether the statement must be refused, unless the server reports that abandoned sessions have ended. */
-  blocks(subject: string): boolean {
+  blocks(query: LimitedQuery): boolean {
     if (this.#abandoned.size === 0) return false;
-    const subjects = new Set([...this.#abandoned].map((statement) => statement.subject));
+    const abandoned = [...this.#abandoned].map((statement) => statement.query);
+    const subjects = new Set(abandoned.map(getSubject));
+    if (subjects.has(getSubject(query))) return true;
+    const isExempt = query.isVital === true && !abandoned.some(({ text }) => text === query.text);
+    if (isExempt) return false;
     const isPoolFull = this.#abandoned.size + this.#runningCount > this.poolSize;
-    return subjects.has(subject) || (subjects.size > 1 && isPoolFull);
+    return subjects.size > 1 && isPoolFull;
   }
 
   /** Forgets the sessions that have ended. */
@@ -70,6 +83,11 @@ export class AbandonedSessions {
     this.#runningCount--;
     if (timedOut) this.#abandoned.add(timedOut);
   }
+}
+
+/** Returns the statement's key, or its SQL if it has no single key. */
+function getSubject({ key, text }: LimitedQuery): string {
+  return key ?? text;
 }
 
 export function createStalledError(): Error {

@@ -1,6 +1,6 @@
 import { isLockError, LockBackendError } from '../../../core/contract/errors.js';
 import { sleep } from '../../../core/util/retry.js';
-import { unwrapDriverError } from '../../../sql-common/diagnosis.js';
+import { ServerStalledError, unwrapDriverError } from '../../../sql-common/diagnosis.js';
 import type { SentAt } from '../table/lock-table.js';
 import { Batcher, type BatchStatement } from './batcher.js';
 import type { ConnectionScheduler } from './connection-scheduler.js';
@@ -47,7 +47,12 @@ export class BatchedRenewals {
   async renew(key: string, name: string, leaseMs: number): Promise<SentAt | undefined> {
     const sendSingle = () => this.statements.renew(key, name, leaseMs);
     for (let attempt = 0; ; attempt++) {
-      if (!this.#isSingleInFlight) return await this.#runAlone(sendSingle);
+      try {
+        if (!this.#isSingleInFlight) return await this.#runAlone(sendSingle);
+      } catch (error) {
+        // The pool may still admit a batch, which does not wait for locked rows.
+        if (!(error instanceof ServerStalledError)) throw error;
+      }
       try {
         const renewed = await this.#renewBatcher.add(key, name, leaseMs);
         if (renewed) return renewed.sent;

@@ -2,7 +2,12 @@ import { hash } from 'node:crypto';
 import { withTimeout } from '../../../core/util/watchdog.js';
 import { ServerStalledError } from '../../../sql-common/diagnosis.js';
 import { diagnosePostgres, QUERY_TIMEOUT_ERROR } from '../../../sql-common/postgres.diagnosis.js';
-import { type AbandonedSessions, type ActiveSessions, createStalledError } from '../pool/abandoned-sessions.js';
+import {
+  type AbandonedSessions,
+  type ActiveSessions,
+  createStalledError,
+  type LimitedQuery,
+} from '../pool/abandoned-sessions.js';
 import { ConnectionMonitor } from '../pool/connection-monitor.js';
 import { CLOSE_TIMEOUT_MS } from '../pool/server.js';
 import { markAsUnsent } from '../pool/known-outcomes.js';
@@ -56,10 +61,7 @@ export interface PgQuery {
   readonly query_timeout?: number;
 }
 
-interface PoolQuery extends Pick<PgQuery, 'name' | 'text' | 'values'> {
-  /** Set if the statement concerns a single key. */
-  readonly key?: string | undefined;
-}
+type PoolQuery = LimitedQuery & Pick<PgQuery, 'name' | 'values'>;
 
 export interface PgResult {
   readonly rows: readonly (readonly unknown[])[];
@@ -114,6 +116,7 @@ export class PreparedStatements {
         text: statement.text,
         values: statement.bind(params),
         key: findKey(params),
+        isVital: statement.isVital,
       });
       return { rows: rows.map(statement.read), rowCount, sent };
     } catch (error) {
@@ -156,14 +159,13 @@ export class PostgresPool {
     this.#busyClients.add(client);
     // No connection option or query option can override `pg.defaults.binary`.
     client.binary = false;
-    const subject = query.key ?? query.text;
     let sent: SentAt | undefined;
     let failure: unknown;
     try {
       if (this.#monitor.needsPing(client)) await this.#ping(client);
-      if (this.abandoned.blocks(subject)) {
+      if (this.abandoned.blocks(query)) {
         await this.abandoned.refresh(() => this.#listActiveSessions(client));
-        if (this.abandoned.blocks(subject)) throw createStalledError();
+        if (this.abandoned.blocks(query)) throw createStalledError();
       }
       sent = this.#monitor.recordSend(client);
       this.abandoned.recordStart();
@@ -174,7 +176,7 @@ export class PostgresPool {
       throw error;
     } finally {
       if (sent !== undefined) {
-        const timedOut = isTimeout(failure) ? { sessionId: client.processID, subject, sentAt: sent } : undefined;
+        const timedOut = isTimeout(failure) ? { sessionId: client.processID, query, sentAt: sent } : undefined;
         this.abandoned.recordEnd(timedOut);
       }
       if (failure !== undefined && diagnosePostgres(failure).kind === 'connection') this.#monitor.recordFailure(client);

@@ -13,7 +13,7 @@ import {
   sharedMarkerSql,
 } from '../table/lock-row.js';
 import { maintenanceStatements, rowColumns, snapshotColumns, writeProbeStatement } from '../table/common.statements.js';
-import { sqlTag } from '../table/statement.js';
+import { asVital, sqlTag } from '../table/statement.js';
 import { holderChannelSql } from './process-channel.js';
 
 const sql = sqlTag('$');
@@ -298,14 +298,14 @@ RETURNING ${notify()}`,
      * Extends the lease. It matches only the current holder's unexpired row, so a late renewal cannot revive a lost
      * lease.
      */
-    renew: sql('key', 'owner', 'leaseMs')`UPDATE ${table} SET expires_at = ${NOW} + :leaseMs::bigint
-WHERE name = :key AND ${holderSql('owner')} = :owner AND expires_at > ${NOW}`,
+    renew: asVital(sql('key', 'owner', 'leaseMs')`UPDATE ${table} SET expires_at = ${NOW} + :leaseMs::bigint
+WHERE name = :key AND ${holderSql('owner')} = :owner AND expires_at > ${NOW}`),
 
     /**
      * Runs `renew` for many keys, and returns those that it has renewed. The subquery checks and locks each row. It
      * skips locked rows, so the statement neither waits for one key nor takes part in a deadlock.
      */
-    renewMany: sql('keys', 'owners', 'leasesMs')`UPDATE ${table} SET
+    renewMany: asVital(sql('keys', 'owners', 'leasesMs')`UPDATE ${table} SET
   expires_at = ${NOW} + (:leasesMs::bigint[])[array_position(:keys::text[], name)]
 WHERE name = ANY (ARRAY(
   SELECT (
@@ -314,7 +314,7 @@ WHERE name = ANY (ARRAY(
     FOR NO KEY UPDATE SKIP LOCKED
   ) FROM unnest(:keys::text[], :owners::text[]) AS held (name, owner)
 ))
-RETURNING ${{ position: 'array_position(:keys::text[], name)' }}`,
+RETURNING ${{ position: 'array_position(:keys::text[], name)' }}`),
 
     /** Returns the keys that `renew` would not match. It does not wait for locked rows. */
     findLost: sql('keys', 'owners')`SELECT ${{ position: 'held.place' }}
@@ -375,7 +375,7 @@ WHERE name = :key AND strpos(owner, concat('${ENTRY_END}', :owner::text, '${ENTR
 )
 SELECT ${{ ...rowColumns(NOW), owner: snapshot.owner, isRegistered }} FROM ${table} WHERE name = :key`,
 
-    ...maintenanceStatements(sql, table, NOW, '::text'),
+    ...maintenanceStatements(sql, table, NOW, { asText: '::text' }),
     writeProbe: writeProbeStatement(sql, table),
 
     notify: sql('channel', 'payload')`SELECT pg_notify(:channel, :payload)`,

@@ -1,6 +1,6 @@
 import { PURGE_IDLE_MS, isSharedSql, isWriterWaitingSql, PURGE_SLICE_ROWS } from './lock-row.js';
 import type { RowStatus, SentAt, RowSnapshot } from './lock-table.js';
-import type { Columns, SqlTag } from './statement.js';
+import { asVital, type Columns, type SqlTag } from './statement.js';
 
 /**
  * A purge scans the table in slices of `PURGE_SLICE_ROWS` rows. This statement selects the last key of the slice that
@@ -13,17 +13,35 @@ SELECT ${{ to: 'name' }} FROM ${table} WHERE name > :after ORDER BY name LIMIT 1
 
 /** Needs a server that accepts writes, but neither changes nor locks a row. */
 export function writeProbeStatement(sql: SqlTag, table: string) {
-  return sql()`SELECT 1 FROM ${table} WHERE 1 = 0 FOR UPDATE`;
+  return asVital(sql()`SELECT 1 FROM ${table} WHERE 1 = 0 FOR UPDATE`);
 }
 
-/** The statements that are the same on every engine. `asText` is the cast that a parameter without a type needs. */
-export function maintenanceStatements(sql: SqlTag, table: string, now: string, asText = '') {
+/** Builds the DELETE of a purge from two conditions: that a row is in the slice, and that it is obsolete. */
+export type PurgeSql = (table: string, isInSlice: string, isObsolete: string) => string;
+
+export const plainPurgeSql: PurgeSql = (table, isInSlice, isObsolete) =>
+  `DELETE FROM ${table} WHERE ${isInSlice} AND ${isObsolete}`;
+
+interface MaintenanceDialect {
+  /** The cast that a parameter without a type needs. */
+  readonly asText?: string;
+  readonly purgeSql?: PurgeSql;
+}
+
+/** The statements that every engine has. */
+export function maintenanceStatements(
+  sql: SqlTag,
+  table: string,
+  now: string,
+  { asText = '', purgeSql = plainPurgeSql }: MaintenanceDialect = {},
+) {
+  const isInSlice = `name > :after AND (:to${asText} IS NULL OR name <= :to)`;
+  const isIdle = `expires_at <= ${now} AND last_token < (${now} - ${PURGE_IDLE_MS}) * 1000`;
   return {
     slice: sliceStatement(sql, table),
     /** Deletes the idle rows of one slice. `to` is NULL for the final slice. */
-    purge: sql('after', 'to')`DELETE FROM ${table} WHERE name > :after AND (:to${asText} IS NULL OR name <= :to)
-AND expires_at <= ${now} AND last_token < (${now} - ${PURGE_IDLE_MS}) * 1000`,
-    ping: sql()`SELECT 1 FROM ${table} LIMIT 1`,
+    purge: sql('after', 'to')`${purgeSql(table, isInSlice, isIdle)}`,
+    ping: asVital(sql()`SELECT 1 FROM ${table} LIMIT 1`),
   };
 }
 

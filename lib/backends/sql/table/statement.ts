@@ -10,6 +10,13 @@ export interface Statement<P extends string = string, C extends string = string>
   /** Returns the values in the order of the placeholders in `text`. */
   bind(params: Params<P>): SqlValue[];
   readonly read: (row: readonly unknown[]) => Columns<C>;
+  /** Set by {@link asVital}. */
+  readonly isVital?: boolean;
+}
+
+/** Marks a statement that leases or the health check need. It is still sent while abandoned sessions fill the pool. */
+export function asVital<P extends string, C extends string>(statement: Statement<P, C>): Statement<P, C> {
+  return { ...statement, isVital: true };
 }
 
 /** Returns the key of a statement that concerns a single key. */

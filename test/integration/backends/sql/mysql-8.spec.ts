@@ -4,8 +4,10 @@ import { mysql } from '../../../../lib/backends/sql/mysql/index.js';
 import { mysqlStatements } from '../../../../lib/backends/sql/mysql/mysql.statements.js';
 import { Locker } from '../../../../lib/core/index.js';
 import { describeLockBackend } from '../../../../lib/testing/index.js';
+import { describeLockedRows } from '../../../support/fixtures/describe-locked-rows.js';
 import { describeOverflowMarker } from '../../../support/fixtures/describe-overflow-marker.js';
 import { describeSessionLocks } from '../../../support/fixtures/describe-session-locks.js';
+import { openLockTable } from '../../../support/fixtures/sql.fixture.js';
 import { startMysql } from '../../../support/servers/mysql-server.js';
 import { CONCURRENT_RUNNER } from '../../../support/rounds.js';
 import type { Server } from '../../../support/servers/start-server.js';
@@ -70,6 +72,12 @@ describe('MySQL 8', () => {
     const locker = new Locker(mysql({ url: server.url, table: 'safe_updates', createTable: true }));
     try {
       expect(await (await locker.acquire('order')).release()).toEqual({ released: true });
+      const table = await openLockTable(`${server.url}&table=safe_updates`);
+      try {
+        expect(await table.purge('')).toBeUndefined();
+      } finally {
+        await table.close();
+      }
     } finally {
       await admin.query('SET GLOBAL sql_safe_updates = OFF');
       await Promise.all([admin.end(), locker.close()]);
@@ -83,6 +91,8 @@ describe('MySQL 8', () => {
   });
 
   describeSessionLocks(() => server.url);
+
+  describeLockedRows('mysql', () => server.url);
 
   describeLockBackend(
     'mysql',
