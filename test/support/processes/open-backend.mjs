@@ -17,6 +17,8 @@ export async function openBackend(url) {
       return new SqlBackend(new SqliteDialect({ file, table: 'nestjs_locked', synchronous: 'normal', engine }));
     }
     case 'redis:':
+    case 'redis+sentinel:':
+    case 'redis+cluster:':
     case 'rediss+cluster:':
       return (await import('nestjs-locked/redis')).redis({ url });
     case 'zookeeper:':
