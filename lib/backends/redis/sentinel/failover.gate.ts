@@ -62,6 +62,7 @@ export class FailoverGate implements SendGate {
       const { state } = this.#tracker;
       return state.kind === 'switched' ? applyNatMap(state.master, client.options.natMap) : undefined;
     });
+    this.#preventResendsToOldMaster(client);
     client.on('ready', () => {
       void this.#verify(client);
       this.#watcher.warnIfUnwatched();
@@ -88,6 +89,20 @@ export class FailoverGate implements SendGate {
     this.#notify();
   }
 
+  /**
+   * The driver resends unanswered scripts as soon as a connection is ready, without asking this gate. So no connection
+   * may become ready during a pause, or if its master was looked up before the switch.
+   */
+  #preventResendsToOldMaster(client: Redis): void {
+    let stateAtLookup = this.#tracker.state;
+    client.on('connecting', () => (stateAtLookup = this.#tracker.state));
+    client.on('connect', () => {
+      const { state } = this.#tracker;
+      const isOutdated = state.kind === 'switched' && state !== stateAtLookup;
+      if (state.kind === 'paused' || isOutdated) this.#reconnect(client);
+    });
+  }
+
   async #verify(client: Redis): Promise<void> {
     const { state } = this.#tracker;
     if (state.kind !== 'switched' || client.status !== 'ready') return;
@@ -105,7 +120,8 @@ export class FailoverGate implements SendGate {
   }
 
   #reconnect(client: Redis): void {
-    if (client.status !== 'ready' || this.#leavingClients.has(client)) return;
+    const hasSocket = client.status === 'connect' || client.status === 'ready';
+    if (!hasSocket || this.#leavingClients.has(client)) return;
     this.#leavingClients.add(client);
     client.disconnect(true);
   }
