@@ -34,7 +34,8 @@ export class FailoverGate implements SendGate {
     },
     onStateChanged: () => {
       this.#verifiedSockets = new WeakSet();
-      for (const client of this.#clients) void this.#verify(client);
+      // Behind a proxy, a connection to the old master can have the address of the new one.
+      if (this.#tracker.state.kind === 'switched') for (const client of this.#clients) this.#reconnect(client);
       this.#notify();
     },
   });
