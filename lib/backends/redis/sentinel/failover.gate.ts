@@ -4,7 +4,7 @@ import type { OnWarning } from '../../../core/backend/backend-warnings.js';
 import { systemClock } from '../../../core/util/clock.js';
 import type { SendGate } from '../client/ready.client.js';
 import type { RedisClient } from '../client/redis.client.js';
-import { FailoverTracker } from './failover.tracker.js';
+import { type FailoverState, FailoverTracker } from './failover.tracker.js';
 import { addMasterShortcut } from './master.shortcut.js';
 import { SentinelWatcher } from './sentinel.watcher.js';
 import { applyNatMap, isConnectedTo, type ServerAddress } from './server.address.js';
@@ -27,6 +27,8 @@ export class FailoverGate implements SendGate {
   readonly #leavingClients = new Set<object>();
   /** The sockets that are known to lead to the master of the latest switch. */
   #verifiedSockets = new WeakSet<Socket>();
+  /** The switch whose master a client was last told to connect to. */
+  readonly #directedClients = new Map<Redis, FailoverState>();
   readonly #listeners = new Set<() => void>();
   readonly #tracker = new FailoverTracker(systemClock, {
     onPauseExpired: () => {
@@ -61,7 +63,9 @@ export class FailoverGate implements SendGate {
     this.#clients.add(client);
     addMasterShortcut(client, () => {
       const { state } = this.#tracker;
-      return state.kind === 'switched' ? applyNatMap(state.master, client.options.natMap) : undefined;
+      if (state.kind !== 'switched') return undefined;
+      this.#directedClients.set(client, state);
+      return applyNatMap(state.master, client.options.natMap);
     });
     this.#preventResendsToOldMaster(client);
     client.on('ready', () => {
@@ -108,8 +112,10 @@ export class FailoverGate implements SendGate {
     const { state } = this.#tracker;
     if (state.kind !== 'switched' || client.status !== 'ready') return;
     const socket = client.stream;
+    // Through a tunnel, the socket's peer is not the address that the client was given.
+    const wasDirected = this.#directedClients.get(client) === state;
     // If the master's name cannot be resolved, the next connection is checked again.
-    const isOnMaster = await isOnServer(client, state.master).catch(() => false);
+    const isOnMaster = wasDirected || (await isOnServer(client, state.master).catch(() => false));
     const isOutdated = this.#isClosed || this.#tracker.state !== state || client.stream !== socket;
     if (isOutdated) return;
     if (isOnMaster) {
