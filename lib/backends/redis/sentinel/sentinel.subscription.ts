@@ -74,7 +74,9 @@ export class SentinelSubscription {
   /** Rejects when the connection ends. Repeating the subscription detects a Sentinel that hangs or has vanished. */
   async #listen(connection: SentinelConnection): Promise<never> {
     connection.onMessage((channel, message) => {
-      if (this.#isClosed) return;
+      // A Sentinel may monitor hundreds of masters, and publishes the loss of a peer once for each of them.
+      const isAboutMaster = message.split(' ').includes(this.settings.masterName);
+      if (this.#isClosed || !isAboutMaster) return;
       if (PEER_CHANNELS.includes(channel)) void this.#listPeers();
       else this.settings.onMessage(channel, message);
     });
