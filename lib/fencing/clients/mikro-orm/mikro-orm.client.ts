@@ -15,7 +15,7 @@ import { warnAfterCommit } from '../../transaction/transaction.errors.js';
 import { findKnexConnection, watchKnex } from '../knex.client.js';
 import { refuseLateQueries, releaseAfterFailedRollback } from '../kysely/controlled-transaction.js';
 import { findKyselyConnection, watchKysely } from '../kysely/kysely.client.js';
-import { flushFinally } from './mikro-orm.branches.js';
+import { type GuardedManager, guardTransaction, stopGuarding } from './mikro-orm.branches.js';
 import { flushAfter } from './mikro-orm.flush.js';
 import { type Cleanup, confirmDeletions, findRequest, type RequestManager } from './mikro-orm.request.js';
 
@@ -48,7 +48,8 @@ export function mikroOrmTransactions<Client extends WithMethods<'transactional'>
     transaction: (work) => runTransaction(em as object as RequestManager, work as (tx: object) => Promise<unknown>),
     query: (tx, sql) => execute(tx as Manager, sql),
     async flush(tx) {
-      await flushFinally(tx, () => (tx as Methods<'flush'>).flush());
+      await stopGuarding(tx);
+      await (tx as Methods<'flush'>).flush();
       await confirmDeletions(tx as RequestManager);
     },
     isInTransaction: (except) => isInMikroOrmTransaction(em) && getRoot(em) !== getRoot(except),
@@ -56,12 +57,15 @@ export function mikroOrmTransactions<Client extends WithMethods<'transactional'>
   return withHooks(transactions, {
     acceptsCompounds: true,
     reportsReplies: true,
-    watch: watchMikroOrm,
+    watch(tx, monitor) {
+      guardTransaction(tx, monitor, (em as object as Manager).getEventManager());
+      return watchMikroOrm(tx, monitor);
+    },
     aroundMethod(tx, body) {
       // In a savepoint, the method uses a fork of the transaction's manager.
       const current = (em as object as RequestManager).getContext(false);
       const manager = getRoot(current) === getRoot(tx) ? current : tx;
-      return flushAfter(manager as RequestManager & Methods<'flush'>, tx, body);
+      return flushAfter(manager as GuardedManager & Methods<'flush'>, tx, body);
     },
     findConnection,
   });

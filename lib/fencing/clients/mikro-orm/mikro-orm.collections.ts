@@ -1,136 +1,136 @@
-// A flush reads its collections only after its INSERTs and UPDATEs, and then marks these and related ones as stored. Here
-// it sees them as they were when it began, and a collection that another branch has changed since then stays dirty.
+// A flush reads its collections after its INSERTs and UPDATEs. It then marks these, and those of related entities, as
+// stored. This matters only for a many-to-many collection, or one that was replaced without being loaded: other changes
+// are stored through the items' own columns.
 
-import { intercept, type Interceptor } from '../../../core/util/intercept.js';
 import {
   type Collection,
   type Entity,
   type EntityOwner,
   getState,
   isCollection,
+  isNew,
   listEntities,
 } from './mikro-orm.entity.js';
-import { getUnitOfWork, type ReportConflict } from './mikro-orm.unit-of-work.js';
+import { getUnitOfWork, isDeletion, type ReportConflict } from './mikro-orm.unit-of-work.js';
 
 interface Contents {
   readonly items: readonly Entity[];
-  readonly snapshot: Entity[] | undefined;
+  readonly snapshot: readonly Entity[] | undefined;
+  readonly isInitialized: boolean;
 }
 
-/** Keeps the changes to collections that happen during one flush. Create it as soon as the change sets are computed. */
+type Replaceable = Collection & { set(items: readonly Entity[]): void };
+type CollectionClass = new (owner: Entity, items: undefined, isInitialized: false) => Replaceable;
+
+/** Keeps the changes to collections that happen during one flush. */
 export class CollectionKeeper {
   readonly #em: EntityOwner;
   readonly #reportConflict: ReportConflict;
-  readonly #isInFlush: () => boolean;
-  /** The collections whose changes this flush writes, as they were when it began. */
-  readonly #initial = new Map<Collection, Contents>();
-  readonly #deleted: ReadonlySet<Entity>;
-  /** The collections with intercepted methods. */
-  readonly #patched = new Set<Collection>();
-  /** The number of nested calls of {@link markAsStored}, whose step calls itself for related entities. */
-  #depth = 0;
+  /** The collections that the flush writes, as it reads them. */
+  readonly #written = new Map<Collection, Contents>();
+  /** The collections with changes that the flush does not write, before it has marked them as stored. */
+  readonly #unwritten = new Map<Collection, Contents>();
 
-  constructor(em: EntityOwner, deleted: ReadonlySet<Entity>, reportConflict: ReportConflict, isInFlush: () => boolean) {
+  constructor(em: EntityOwner, reportConflict: ReportConflict) {
     this.#em = em;
-    this.#deleted = deleted;
     this.#reportConflict = reportConflict;
-    this.#isInFlush = isInFlush;
-    const uow = getUnitOfWork(em);
-    const dirty = listEntities(em)
-      .flatMap(listCollections)
-      .filter((collection) => collection.isDirty());
-    for (const collection of [...dirty, ...uow.getCollectionUpdates()]) this.#remember(collection);
   }
 
-  /** Runs the step of the flush that writes the collections. */
-  async write(step: () => unknown): Promise<void> {
-    for (const collection of getUnitOfWork(this.#em).getCollectionUpdates()) {
-      const { items, snapshot } = this.#remember(collection);
-      this.#protect(collection);
-      this.#interceptInFlush(collection, 'getItems', () => [...items]);
-      this.#interceptInFlush(collection, 'getSnapshot', () => snapshot);
-    }
-    try {
-      await step();
-    } finally {
-      this.#unpatch();
+  /** Call this at each step after which the flush may read its collections. */
+  noteWritten(): void {
+    const uow = getUnitOfWork(this.#em);
+    const planned = new Set(uow.getChangeSets().map(({ entity }) => entity));
+    for (const collection of uow.getCollectionUpdates().filter(isStoredSeparately)) {
+      const contents = readContents(collection);
+      this.#written.set(collection, contents);
+      this.#unwritten.delete(collection);
+      const lacksRow = (item: Entity): boolean => isNew(item) && !planned.has(item);
+      // The statement would fail with a less helpful error.
+      if (contents.items.some(lacksRow)) throw this.#reportChange(collection);
     }
   }
 
-  /** Runs the step of the flush that marks the entity's collections as stored. */
-  markAsStored(entity: Entity, step: () => unknown): void {
-    const affected = listCollections(entity).flatMap((collection) => [collection, ...listOtherSides(collection)]);
-    for (const collection of affected) if (collection.isDirty()) this.#protect(collection);
-    this.#depth++;
-    try {
-      step();
-    } finally {
-      if (--this.#depth === 0) this.#unpatch();
+  /** Call this at each step after which the flush may mark collections as stored. */
+  noteUnwritten(): void {
+    // An extra update can add a collection without any event.
+    for (const collection of getUnitOfWork(this.#em).getCollectionUpdates().filter(isStoredSeparately))
+      if (!this.#written.has(collection)) this.#written.set(collection, readContents(collection));
+    for (const collection of listEntities(this.#em).flatMap(listCollections)) {
+      if (!collection.isDirty() || !isStoredSeparately(collection)) continue;
+      const written = this.#written.get(collection);
+      const awaitsWrite = written !== undefined && written.snapshot === collection.getSnapshot();
+      if (!awaitsWrite) this.#unwritten.set(collection, readContents(collection));
+    }
+    // Until the flush has inserted the new items of a cycle, the entity has an empty substitute, which the flush drops.
+    for (const [entity, name, original] of getUnitOfWork(this.#em).getExtraUpdates()) {
+      const current = typeof name === 'string' ? entity[name] : undefined;
+      if (isCollection(current) && current !== original && current.isDirty()) this.#reportChange(current);
     }
   }
 
-  #remember(collection: Collection): Contents {
-    const contents = this.#initial.get(collection) ?? readContents(collection);
-    this.#initial.set(collection, contents);
-    return contents;
+  /** Call this when the flush has succeeded. */
+  finish(): void {
+    const deletions = getUnitOfWork(this.#em).getChangeSets().filter(isDeletion);
+    const deleted = new Set(deletions.map(({ entity }) => entity));
+    const listRemaining = (items: readonly Entity[] = []): Entity[] => items.filter((item) => !deleted.has(item));
+    for (const [collection, { items, isInitialized }] of this.#written) {
+      if (collection.property.kind !== 'm:n' || collection.isInitialized() !== isInitialized) continue;
+      const markedAsStored = this.#unwritten.get(collection)?.snapshot ?? collection.getSnapshot();
+      // It is unknown whether the flush has read the collection before or after such a change.
+      if (!haveSameItems(listRemaining(items), listRemaining(markedAsStored))) this.#reportChange(collection);
+    }
+    for (const [collection, { snapshot, isInitialized }] of this.#unwritten) {
+      // Loading a collection keeps its changes, and replaces its snapshot.
+      if (collection.isInitialized() !== isInitialized || deleted.has(collection.owner)) continue;
+      if (snapshot) setStored(collection, listRemaining(this.#addWritesOfOtherSide(collection, snapshot)));
+      else if (collection.getSnapshot()) this.#repeatReplacement(collection);
+    }
   }
 
-  #protect(collection: Collection): void {
-    this.#interceptInFlush(collection, 'takeSnapshot', (args, takeSnapshot) => {
-      // From here on, the flush needs the current contents.
-      Reflect.deleteProperty(collection, 'getItems');
-      Reflect.deleteProperty(collection, 'getSnapshot');
-      if (this.#hasChanged(collection)) {
-        this.#advanceSnapshot(collection);
-        return;
-      }
-      this.#initial.delete(collection);
-      for (const other of listOtherSides(collection)) if (other.isDirty()) this.#protect(other);
-      takeSnapshot(...args);
-    });
+  #addWritesOfOtherSide({ owner, property }: Collection, snapshot: readonly Entity[]): Entity[] {
+    const stored = new Set(snapshot);
+    for (const [other, written] of this.#written) {
+      const isOtherSide =
+        other.property.name === (property.inversedBy ?? property.mappedBy) &&
+        property.name === (other.property.inversedBy ?? other.property.mappedBy);
+      if (!isOtherSide) continue;
+      const wasStored = written.snapshot?.includes(owner) ?? false;
+      const isStored = written.items.includes(owner);
+      if (isStored && !wasStored) stored.add(other.owner);
+      if (wasStored && !isStored) stored.delete(other.owner);
+    }
+    return [...stored];
   }
 
-  #hasChanged(collection: Collection): boolean {
-    if (!collection.isDirty()) return false;
-    const initial = this.#initial.get(collection);
-    const { items, snapshot } = readContents(collection);
-    const stored = initial?.items ?? snapshot;
-    if (!stored || (initial && initial.snapshot !== snapshot)) return true;
-    const before = stored.filter((item) => !this.#deleted.has(item));
-    const after = items.filter((item) => !this.#deleted.has(item));
-    return before.length !== after.length || before.some((item, index) => item !== after[index]);
-  }
-
-  /** Moves the snapshot to the items that the flush has written. Without one, the next flush replaces all items. */
-  #advanceSnapshot(collection: Collection): void {
-    const initial = this.#initial.get(collection);
-    const snapshot = collection.getSnapshot();
-    if (!initial || !snapshot) return;
-    if (snapshot !== initial.snapshot) {
-      this.#reportConflict(collection.owner, 'reloaded and changed a collection of');
+  /** Only a collection that is not loaded can replace all rows. */
+  #repeatReplacement(collection: Collection): void {
+    // The application may still use the old object, whose changes only a one-to-many relation passes on.
+    if (collection.property.kind === 'm:n') {
+      this.#reportChange(collection);
       return;
     }
-    snapshot.length = 0;
-    for (const item of initial.items) snapshot.push(item);
+    const { owner, property } = collection;
+    const replacement = new (collection.constructor as CollectionClass)(owner, undefined, false);
+    owner[property.name] = replacement;
+    replacement.set(collection.getItems(false));
+    replacement.setDirty(true);
   }
 
-  #interceptInFlush(collection: Collection, name: string, interceptor: Interceptor): void {
-    this.#patched.add(collection);
-    intercept(collection, name, (args, proceed, self) =>
-      this.#isInFlush() ? interceptor(args, proceed, self) : proceed(...args),
-    );
-  }
-
-  /** The application keeps its collections, so no wrapper may stay on them. */
-  #unpatch(): void {
-    for (const collection of this.#patched)
-      for (const name of ['getItems', 'getSnapshot', 'takeSnapshot']) Reflect.deleteProperty(collection, name);
-    this.#patched.clear();
+  #reportChange({ owner, property }: Collection): Error {
+    return this.#reportConflict(owner, `changed the collection \`${property.name}\` of`);
   }
 }
 
+function isStoredSeparately(collection: Collection): boolean {
+  return collection.property.kind === 'm:n' || collection.getSnapshot() === undefined;
+}
+
 function readContents(collection: Collection): Contents {
-  return { items: collection.getItems(false), snapshot: collection.getSnapshot() };
+  return {
+    items: collection.getItems(false),
+    snapshot: collection.getSnapshot(),
+    isInitialized: collection.isInitialized(),
+  };
 }
 
 function listCollections(entity: Entity): Collection[] {
@@ -139,12 +139,17 @@ function listCollections(entity: Entity): Collection[] {
     .filter(isCollection);
 }
 
-/** Returns the collections to which `takeSnapshot()` can propagate, in either direction of a many-to-many relation. */
-function listOtherSides(collection: Collection): Collection[] {
-  const otherSide = collection.property.inversedBy ?? collection.property.mappedBy;
-  if (!otherSide) return [];
-  return collection
-    .getItems(false)
-    .map((item) => item[otherSide])
-    .filter(isCollection);
+function haveSameItems(first: readonly Entity[], second: readonly Entity[]): boolean {
+  const items = new Set(first);
+  return items.size === second.length && second.every((item) => items.has(item));
+}
+
+/** Makes the next flush write the difference between `stored` and the current items. */
+function setStored(collection: Collection, stored: readonly Entity[]): void {
+  const snapshot = collection.getSnapshot();
+  if (!snapshot) return;
+  snapshot.length = 0;
+  for (const item of stored) snapshot.push(item);
+  const items = collection.getItems(false);
+  if (items.length !== stored.length || items.some((item, index) => item !== stored[index])) collection.setDirty(true);
 }

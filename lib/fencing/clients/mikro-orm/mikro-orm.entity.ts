@@ -45,8 +45,6 @@ interface State {
   __originalEntityData?: Values;
   __initialized: boolean;
   readonly __managed?: boolean;
-  /** Whether a query for this entity type flushes first, in MikroORM 6. */
-  __touched?: boolean;
   /** Overrides whether a relation to the entity is serialized as an object. An INSERT sets it on related entities. */
   __populated?: boolean;
   __em: unknown;
@@ -162,4 +160,14 @@ export function listEntities(em: EntityOwner): Entity[] {
 export function isNew(entity: Entity): boolean {
   const { __initialized: isInitialized, __originalEntityData: snapshot } = getState(entity);
   return isInitialized && !snapshot;
+}
+
+/** MikroORM's own `computeChangeSets()` would run hooks, and validate the new entities. */
+export function isChanged(em: EntityOwner, entity: Entity): boolean {
+  const { __meta: meta, __originalEntityData: snapshot } = getState(entity);
+  if (!snapshot) return isNew(entity);
+  const values = meta.props.filter(({ kind, mappedBy }) => kind === 'm:n' && !mappedBy).map(({ name }) => entity[name]);
+  const comparator = em.getComparator();
+  const changes = comparator.diffEntities(meta.class, snapshot, comparator.prepareEntity(entity));
+  return Object.keys(changes).length > 0 || values.some((value) => isCollection(value) && value.isDirty());
 }

@@ -1,10 +1,18 @@
 // A joined method flushes at its end, as it would in its own transaction. Otherwise the next one's SQL misses its changes.
 
 import { hasMethods, type Methods } from '../../transaction/client/transaction-client.js';
-import { guardFlushes } from './mikro-orm.branches.js';
-import { type Entity, type EntityOwner, getState, isCollection, isNew, listEntities } from './mikro-orm.entity.js';
+import { createConflictError, type GuardedManager, guardFlushes } from './mikro-orm.branches.js';
+import {
+  type Entity,
+  type EntityOwner,
+  getState,
+  getTarget,
+  isChanged,
+  isNew,
+  listEntities,
+} from './mikro-orm.entity.js';
 
-type Manager = EntityOwner & Methods<'flush'> & { getEventManager(): object };
+type Manager = GuardedManager & Methods<'flush'>;
 
 /** With one of these, a property needs no value in a new entity. */
 const OPTIONAL_FLAGS = ['nullable', 'autoincrement', 'onCreate', 'generated', 'default', 'defaultRaw'];
@@ -16,19 +24,27 @@ const OPTIONAL_FLAGS = ['nullable', 'autoincrement', 'onCreate', 'generated', 'd
  */
 export async function flushAfter(em: Manager, tx: object, body: () => unknown): Promise<unknown> {
   const guard = guardFlushes(em, tx);
-  const callerHasChanges = hasChanges(em);
-  const result = await guard.runMethod(body);
-  if (callerHasChanges) return result;
-  try {
-    await guard.flushIf(
-      () => isComplete(em),
-      () => em.flush(),
-    );
-  } catch (error) {
-    // A hook has called the method, in a flush that began before the guard. The next flush writes the changes.
-    if (!(error instanceof Error && error.message.includes('from inside lifecycle hook'))) throw error;
-  }
+  if (hasChanges(em)) return await body();
+  const result = await body();
+  // A queued flush would begin long after the following check.
+  while (guard?.isFlushingElsewhere) await guard.waitForFlush();
+  if (isComplete(em)) await flush(em);
   return result;
+}
+
+async function flush(em: Manager): Promise<void> {
+  const checked = new Set(listEntities(em));
+  try {
+    await em.flush();
+  } catch (error) {
+    if (!(error instanceof Error)) throw error;
+    // A hook has called the method, and the running flush cannot be nested. The next one writes the changes.
+    if (error.message.includes('from inside lifecycle hook')) return;
+    // Another branch may have begun an entity while the flush awaited its `beforeFlush` subscribers.
+    const invalid = error.name === 'ValidationError' ? getTarget(Reflect.get(error, 'entity')) : undefined;
+    const isBegun = invalid !== undefined && !checked.has(invalid) && lacksValue(em, invalid);
+    throw isBegun ? createConflictError(invalid, 'had not completed', { cause: error }) : error;
+  }
 }
 
 function isComplete(em: Manager): boolean {
@@ -37,19 +53,10 @@ function isComplete(em: Manager): boolean {
   return !listEntities(em).some((entity) => lacksValue(em, entity) || (isNew(entity) && derivesValues(em, entity)));
 }
 
-/** MikroORM's own `computeChangeSets()` would run hooks, and validate the new entities. */
 function hasChanges(em: EntityOwner): boolean {
-  const [uow, comparator] = [em.getUnitOfWork(false), em.getComparator()];
-  const isChanged = (entity: Entity): boolean => {
-    const { __meta: meta, __originalEntityData: snapshot } = getState(entity);
-    if (!snapshot) return isNew(entity);
-    const values = meta.props
-      .filter(({ kind, mappedBy }) => kind === 'm:n' && !mappedBy)
-      .map(({ name }) => entity[name]);
-    const changes = comparator.diffEntities(meta.class, snapshot, comparator.prepareEntity(entity));
-    return Object.keys(changes).length > 0 || values.some((value) => isCollection(value) && value.isDirty());
-  };
-  return uow.getRemoveStack().size + uow.getOrphanRemoveStack().size > 0 || listEntities(em).some(isChanged);
+  const uow = em.getUnitOfWork(false);
+  const hasRemovals = uow.getRemoveStack().size + uow.getOrphanRemoveStack().size > 0;
+  return hasRemovals || listEntities(em).some((entity) => isChanged(em, entity));
 }
 
 /** A stored entity lacks only a value that was set to `null`. */
@@ -69,6 +76,6 @@ function lacksValue(em: EntityOwner, entity: Entity): boolean {
 /** Such a hook runs only once, so it would miss a value that the caller sets later, such as a password to hash. */
 function derivesValues(em: Manager, entity: Entity): boolean {
   const { __meta: meta } = getState(entity);
-  const hasHook = (em.getEventManager() as Methods<'hasListeners', boolean>).hasListeners('beforeCreate', meta);
+  const hasHook = em.getEventManager().hasListeners('beforeCreate', meta);
   return hasHook || meta.props.some(({ onCreate }) => (onCreate?.length ?? 0) > 0);
 }

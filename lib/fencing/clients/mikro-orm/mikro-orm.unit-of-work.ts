@@ -1,9 +1,6 @@
-// The internals of MikroORM's unit of work that protect one branch's changes from another branch's flush.
+// The parts of MikroORM's unit of work that protect one branch's changes from another branch's flush.
 
-import type { Collection, Entity, EntityOwner, Values } from './mikro-orm.entity.js';
-
-/** The consequence of a missing private method. */
-export const LOST_CHANGE = "a change can be lost if it is made during another branch's flush";
+import type { Collection, Entity, EntityOwner, Metadata, Values } from './mikro-orm.entity.js';
 
 export interface ChangeSet {
   readonly type: string;
@@ -17,31 +14,23 @@ export interface ChangeSet {
   readonly persisted: boolean;
 }
 
-/** Values that a flush has taken out of an entity, to write them with a later statement. */
-type ExtraUpdate = readonly [
-  entity: Entity,
-  names: string | string[],
-  values: unknown,
-  changeSet: ChangeSet | undefined,
-  type: string,
-];
+/** Values that a flush has taken out of an entity, such as unique ones, to write them with a later statement. */
+type ExtraUpdate = readonly [entity: Entity, names: string | string[], values: unknown];
 
 export type UnitOfWork = ReturnType<EntityOwner['getUnitOfWork']> & {
   persist(entity: Entity, visited: undefined, options: { cascade: false }): void;
   remove(entity: Entity, visited: undefined, options: { cascade: false }): void;
   scheduleOrphanRemoval(entity: Entity): void;
+  /** Whether a query for this entity type flushes first. It is always `false` in a flush and its hooks. */
+  shouldAutoFlush(meta: Metadata): boolean;
   clearActionsQueue(): void;
   getChangeSets(): ChangeSet[];
   getCollectionUpdates(): Collection[];
   getExtraUpdates(): Set<ExtraUpdate>;
-  getChangeSetPersister(): object;
 };
 
 /** Makes the transaction fail. `action` says what a branch has done to `entity`, as in "reloaded". */
-export type ReportConflict = (entity: Entity, action: string) => void;
+export type ReportConflict = (entity: Entity, action: string) => Error;
 
 export const getUnitOfWork = (em: EntityOwner): UnitOfWork => em.getUnitOfWork(false) as UnitOfWork;
-
-export function listPending(uow: UnitOfWork): Entity[] {
-  return [...uow.getPersistStack(), ...uow.getRemoveStack(), ...uow.getOrphanRemoveStack()];
-}
+export const isDeletion = ({ type }: ChangeSet): boolean => type.startsWith('delete');

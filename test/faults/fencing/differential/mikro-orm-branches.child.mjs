@@ -1,4 +1,4 @@
-// Runs seeded programs whose parallel branches call joined methods, with random delays in the branches and around each
+// Runs seeded programs whose parallel branches call joined methods, with random delays in the branches and before each
 // statement. Then replays their changes, in the order in which they happened, in one `em.transactional()`, and prints
 // where the stored rows differ.
 import { createRequire } from 'node:module';
@@ -45,9 +45,8 @@ let statementDelays = [];
 const connection = em.getConnection();
 const execute = connection.execute.bind(connection);
 connection.execute = async (...args) => {
-  const reply = await execute(...args);
   await wait(statementDelays.pop() ?? 0);
-  return reply;
+  return await execute(...args);
 };
 
 const getSorted = (collection) => collection.getItems().toSorted((a, b) => a.id - b.id);
@@ -159,7 +158,12 @@ async function observe(transaction) {
 async function compare(program) {
   const history = [];
   const actual = await observe(() => service.run(() => runBranches(program, history)));
-  const expected = await observe(() => em.fork().transactional(() => replay(history)));
+  // A change to a many-to-many collection that is being written may be refused. Then nothing must be stored.
+  const changesTags = history.filter(([name]) => name.startsWith('tags')).length > 1;
+  const isRefused = changesTags && /changed the collection `(?:tags|orders)`/.test(actual.error);
+  const expected = await observe(() =>
+    isRefused ? Promise.reject(new Error(actual.error)) : em.fork().transactional(() => replay(history)),
+  );
   const name = Object.keys(expected).find((key) => !isDeepStrictEqual(expected[key], actual[key]));
   if (name === undefined) return [];
   const show = JSON.stringify;

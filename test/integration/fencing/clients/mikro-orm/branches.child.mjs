@@ -63,14 +63,18 @@ connection.execute = async (query, ...rest) => {
   const sql = typeof query === 'string' ? query : query.toString();
   const gate = [...gates].find(({ pattern }) => pattern.test(sql));
   gates.delete(gate);
+  if (!gate?.isStale) await gate?.hold();
   const reply = await execute(query, ...rest);
-  await gate?.hold();
+  if (gate?.isStale) await gate.hold();
   return reply;
 };
 
-/** Holds back the next reply to such a statement. Resolves to a function that delivers it. */
-const holdReply = (pattern) =>
-  new Promise((reached) => gates.add({ pattern, hold: () => new Promise((deliver) => reached(deliver)) }));
+/**
+ * Delays the next such statement like a slow server. Resolves to a function that lets it continue.
+ * With `isStale`, the statement has already run.
+ */
+const holdReply = (pattern, isStale = false) =>
+  new Promise((reached) => gates.add({ pattern, isStale, hold: () => new Promise((deliver) => reached(deliver)) }));
 
 let flushesItself = false;
 const join = (method, keys) =>
@@ -152,7 +156,7 @@ const sellAll = () =>
 /** The reply to `reload` has the old stock, and arrives during the flush. */
 const reloadDuringSale = (reload) => async () => {
   const { item } = await load();
-  const held = holdReply(/^select/);
+  const held = holdReply(/^select/, true);
   const reloading = reload(item);
   const deliver = await held;
   await during(
@@ -285,6 +289,49 @@ const SCENARIOS = {
       );
     },
   ],
+  'the replacement of children that are not loaded': [
+    PARTS,
+    async () => {
+      const item = await em.findOneOrFail(Item, 1);
+      await during(
+        UPDATE,
+        () => item.stock--,
+        () => item.parts.set([em.create(Part, { id: 9 })]),
+      );
+    },
+  ],
+  'a tag that a hook adds to a collection that will be written': [
+    TAGS,
+    async () => {
+      const { item, tags } = await load();
+      subscribe({ afterUpdate: () => void item.tags.add(tags[2]) });
+      await join(() => {
+        item.stock--;
+        item.tags.add(tags[1]);
+      });
+    },
+  ],
+  'a tag of a new item that the flush has taken out': [
+    'SELECT id FROM shop_item WHERE id = 6',
+    async () => {
+      const { tags } = await load();
+      let item;
+      const method = () => {
+        const tag = em.create(Tag, { id: 4 });
+        item = em.create(Item, { id: 6, stock: 1, tags: [tag] });
+      };
+      await during(/^insert/, method, () => item.tags.add(tags[2]));
+    },
+  ],
+  'a payload that a subscriber edits, once': [
+    STOCK,
+    async () => {
+      const { item } = await load();
+      subscribe({ beforeUpdate: ({ changeSet }) => void (changeSet.payload.code = 'edited') });
+      subscribe({ afterUpdate: () => em.execute('UPDATE shop_item SET stock = stock - 1 WHERE id = 1') });
+      await join(() => item.stock--);
+    },
+  ],
   'an entity that is completed after a query': [
     AMOUNTS,
     async () => {
@@ -409,10 +456,8 @@ const SCENARIOS = {
     STOCK,
     async () => {
       failNextFlush();
-      let queued;
-      await Promise.allSettled([duringSale(() => void (queued = Promise.allSettled([em.flush()])))()]);
-      const [{ reason }] = await queued;
-      if (reason) throw reason;
+      // MikroORM never settles the queued flush.
+      await duringSale(() => void em.flush())();
     },
   ],
   'a change after a failed flush and refresh()': [
@@ -494,6 +539,7 @@ for (const [name, scenario] of Object.entries(SCENARIOS)) {
   results[name] = [];
   for (flushesItself of [false, true]) results[name].push(await runScenario(scenario));
 }
+results.sharedSubscribers = em.getEventManager().getSubscribers().size;
 console.log(JSON.stringify(results));
 await app.close();
 await orm.close();

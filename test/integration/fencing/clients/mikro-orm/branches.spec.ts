@@ -4,6 +4,7 @@ import { installForChild, useBank } from '../bank.fixture.js';
 
 const SCRIPT = 'test/integration/fencing/clients/mikro-orm/branches.child.mjs';
 const BUILD = process.env['DIFFERENTIAL_BUILD'] ?? '.';
+const CHANGED_TAGS = /^LockUsageError: .* changed the collection `tags` of .* Item/;
 const VERSIONS = [
   ['6', ''],
   ['7', 'clients'],
@@ -53,16 +54,14 @@ describe.each(['postgres', 'mariadb'] as const)('on %s', (engine) => {
       ['an orphan', [2]],
       ['a moved child', [2]],
       ['a new child', [1, 2, 9]],
+      ['the replacement of children that are not loaded', [9]],
+      ['a tag that a hook adds to a collection that will be written', [1, 2, 3]],
+      ['a payload that a subscriber edits, once', [8]],
       ['an added tag', [1, 3]],
       ['a removed tag', []],
       ['a tag that is added on the inverse side', [1, 3]],
-      ['a new tag in a collection that will be written', [1, 2, 4]],
-      ['a tag in a collection that is being written', [1, 2, 3]],
-      ['the removal of a tag that is being added', [1]],
       ['a tag of another item that shares a tag with the written one', [2, 3]],
-      ['the replacement of a collection that is not loaded', [3]],
       ['an entity that is completed after a query', [1, 3]],
-      ['an entity that is begun just before the flush', [1, 2, 3]],
       ['a change that a later query must see', [1, 2, 20]],
       ['a change before a queued flush', [8]],
       ['a change after a failed flush and refresh()', [9]],
@@ -77,21 +76,31 @@ describe.each(['postgres', 'mariadb'] as const)('on %s', (engine) => {
       'clear() after the flush',
       'a creation in a hook',
       'its own work after a failed flush',
+      'a removal before a failed flush',
     ])('discards what MikroORM discards: %s', (scenario) => {
       expect(results[scenario]).toEqual([{ stored: [1] }, { stored: [1] }]);
     });
 
     it.each([
       ['a creation during a failed flush', [1], /^LockUsageError: .* created or removed .* Line/],
-      ['a removal before a failed flush', [1], /^LockUsageError: .* created or removed .* Line/],
       ['a flush that is queued behind a failed one', [10], /declined/],
       ['a cancelled removal', [1], /^LockUsageError: .* cancelled the removal of .* Line/],
       ['a rescued orphan', [1, 2], /^LockUsageError: .* cancelled the removal of .* Part/],
+      ['a new tag in a collection that will be written', [1], CHANGED_TAGS],
+      ['a tag in a collection that is being written', [1], CHANGED_TAGS],
+      ['the removal of a tag that is being added', [1], CHANGED_TAGS],
+      ['the replacement of a collection that is not loaded', [1], CHANGED_TAGS],
+      ['a tag of a new item that the flush has taken out', [], CHANGED_TAGS],
+      ['an entity that is begun just before the flush', [1], /^LockUsageError: .* had not completed .* Line/],
       ['refresh()', [10], /^LockUsageError: .* reloaded .* Item/],
       ['a query with refresh', [10], /^LockUsageError: .* reloaded .* Item/],
     ])('rolls back after %s', (scenario, stored, message) => {
       const outcome = { stored, error: expect.stringMatching(message) as unknown };
       expect(results[scenario]).toEqual([outcome, outcome]);
+    });
+
+    it("adds no subscriber to the application's event manager", () => {
+      expect(results['sharedSubscribers']).toBe(0);
     });
   });
 });
