@@ -44,9 +44,10 @@ export class CollectionKeeper {
       const contents = readContents(collection);
       this.#written.set(collection, contents);
       this.#unwritten.delete(collection);
-      const lacksRow = (item: Entity): boolean => isNew(item) && !planned.has(item);
-      // The statement would fail with a less helpful error.
-      if (contents.items.some(lacksRow)) throw this.#reportChange(collection);
+      // The statement needs the row of a many-to-many item, and the primary key of any other.
+      const isUnusable = (item: Entity): boolean =>
+        isNew(item) && !planned.has(item) && (collection.property.kind === 'm:n' || !getState(item).hasPrimaryKey());
+      if (contents.items.some(isUnusable)) throw this.#reportChange(collection);
     }
   }
 

@@ -48,6 +48,7 @@ interface State {
   /** Overrides whether a relation to the entity is serialized as an object. An INSERT sets it on related entities. */
   __populated?: boolean;
   __em: unknown;
+  hasPrimaryKey(): boolean;
   toReference(): object;
   getSchema(): string | undefined;
 }

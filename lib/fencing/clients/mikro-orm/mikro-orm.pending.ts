@@ -125,7 +125,9 @@ export class PendingKeeper {
     const uow = this.#uow;
     const owners = uow.getCollectionUpdates().map(({ owner }) => owner);
     const written = new Set([...uow.getChangeSets().map(({ entity }) => entity), ...owners]);
-    const persisted = [...uow.getPersistStack()].filter((entity) => written.has(entity) || isNew(entity));
+    // An orphan can be on both stacks, and persisting it would cancel its removal.
+    const kept = [...uow.getPersistStack()].filter((entity) => !this.#isRemoved(entity));
+    const persisted = kept.filter((entity) => written.has(entity) || isNew(entity));
     const orphans = [...uow.getOrphanRemoveStack()];
     const removed = [...uow.getRemoveStack()].filter((entity) => !uow.getOrphanRemoveStack().has(entity));
     uow.clearActionsQueue();

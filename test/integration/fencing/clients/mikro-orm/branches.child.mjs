@@ -323,6 +323,24 @@ const SCENARIOS = {
       await during(/^insert/, method, () => item.tags.add(tags[2]));
     },
   ],
+  'new entities that refer to each other': [
+    'SELECT tag_id FROM shop_pivot WHERE item_id = 6 ORDER BY 1',
+    async () => {
+      const { tags } = await load();
+      await join(() => em.create(Item, { id: 6, stock: 1, tags: [tags[0], em.create(Tag, { id: 4 })] }));
+    },
+  ],
+  'a child without a key in a replacement that will be written': [
+    PARTS,
+    async () => {
+      const item = await em.findOneOrFail(Item, 1);
+      const method = () => {
+        item.stock--;
+        item.parts.set([em.create(Part, { id: 9 })]);
+      };
+      await during(UPDATE, method, () => item.parts.add(em.create(Part, {})));
+    },
+  ],
   'a payload that a subscriber edits, once': [
     STOCK,
     async () => {

@@ -57,6 +57,7 @@ describe.each(['postgres', 'mariadb'] as const)('on %s', (engine) => {
       ['the replacement of children that are not loaded', [9]],
       ['a tag that a hook adds to a collection that will be written', [1, 2, 3]],
       ['a payload that a subscriber edits, once', [8]],
+      ['new entities that refer to each other', [1, 4]],
       ['an added tag', [1, 3]],
       ['a removed tag', []],
       ['a tag that is added on the inverse side', [1, 3]],
@@ -92,6 +93,7 @@ describe.each(['postgres', 'mariadb'] as const)('on %s', (engine) => {
       ['the replacement of a collection that is not loaded', [1], CHANGED_TAGS],
       ['a tag of a new item that the flush has taken out', [], CHANGED_TAGS],
       ['an entity that is begun just before the flush', [1], /^LockUsageError: .* had not completed .* Line/],
+      ['a child without a key in a replacement that will be written', [1, 2], /^LockUsageError: .* `parts` of .* Item/],
       ['refresh()', [10], /^LockUsageError: .* reloaded .* Item/],
       ['a query with refresh', [10], /^LockUsageError: .* reloaded .* Item/],
     ])('rolls back after %s', (scenario, stored, message) => {
