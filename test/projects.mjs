@@ -84,5 +84,5 @@ export const PROJECTS = {
   kafka: { command: 'test:extras', servers: ['redis'], needs: ['kafka'] },
   mongodb: { command: 'test:extras', needs: ['mongodb', ...BACKENDS, 'gcc', 'faketime'], serial: 'always' },
   cassandra: { command: 'test:extras', needs: ['cassandra', ...BACKENDS, 'gcc', 'faketime'], serial: 'always' },
-  extras: { command: 'test:extras', needs: [...BACKENDS, 'chromium', 'tools/checks'], serial: 'always' },
+  extras: { command: 'test:extras', needs: [...BACKENDS, 'valkey', 'chromium', 'tools/checks'], serial: 'always' },
 };

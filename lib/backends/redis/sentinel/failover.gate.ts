@@ -4,7 +4,8 @@ import type { OnWarning } from '../../../core/backend/backend-warnings.js';
 import { systemClock } from '../../../core/util/clock.js';
 import type { SendGate } from '../client/ready.client.js';
 import type { RedisClient } from '../client/redis.client.js';
-import { FailoverTracker } from './failover.tracker.js';
+import { type FailoverState, FailoverTracker } from './failover.tracker.js';
+import { addMasterShortcut } from './master.shortcut.js';
 import { SentinelWatcher } from './sentinel.watcher.js';
 import { applyNatMap, isConnectedTo, type ServerAddress } from './server.address.js';
 
@@ -17,8 +18,8 @@ export function usesSentinel(client: RedisClient): client is RedisClient & Redis
  * Applies the decisions of a {@link FailoverTracker} to the connections of one backend: it holds their scripts back
  * during a failover, and moves them to the new master.
  *
- * ioredis cannot be told where to connect. It asks the next Sentinel on each reconnect, and that one may still name the
- * old master. So every connection is checked after a switch, and reconnects until it has reached the new master.
+ * A Sentinel that ioredis asks may still name the old master. So after a switch, the peer of every connection is
+ * checked, and the connection is replaced until it has reached the new master.
  */
 export class FailoverGate implements SendGate {
   readonly #clients = new Set<Redis>();
@@ -26,6 +27,8 @@ export class FailoverGate implements SendGate {
   readonly #leavingClients = new Set<object>();
   /** The sockets that are known to lead to the master of the latest switch. */
   #verifiedSockets = new WeakSet<Socket>();
+  /** The switch whose master a client was last told to connect to. */
+  readonly #directedClients = new Map<Redis, FailoverState>();
   readonly #listeners = new Set<() => void>();
   readonly #tracker = new FailoverTracker(systemClock, {
     onPauseExpired: () => {
@@ -33,7 +36,8 @@ export class FailoverGate implements SendGate {
     },
     onStateChanged: () => {
       this.#verifiedSockets = new WeakSet();
-      for (const client of this.#clients) void this.#verify(client);
+      // Behind a proxy, a connection to the old master can have the address of the new one.
+      if (this.#tracker.state.kind === 'switched') for (const client of this.#clients) this.#reconnect(client);
       this.#notify();
     },
   });
@@ -57,7 +61,17 @@ export class FailoverGate implements SendGate {
 
   add(client: Redis): void {
     this.#clients.add(client);
-    client.on('ready', () => void this.#verify(client));
+    addMasterShortcut(client, () => {
+      const { state } = this.#tracker;
+      if (state.kind !== 'switched') return undefined;
+      this.#directedClients.set(client, state);
+      return applyNatMap(state.master, client.options.natMap);
+    });
+    this.#preventResendsToOldMaster(client);
+    client.on('ready', () => {
+      void this.#verify(client);
+      this.#watcher.warnIfUnwatched();
+    });
     client.on('close', () => this.#leavingClients.delete(client));
   }
 
@@ -80,12 +94,28 @@ export class FailoverGate implements SendGate {
     this.#notify();
   }
 
+  /**
+   * The driver resends unanswered scripts as soon as a connection is ready, without asking this gate. So no connection
+   * may become ready during a pause, or if its master was looked up before the switch.
+   */
+  #preventResendsToOldMaster(client: Redis): void {
+    let stateAtLookup = this.#tracker.state;
+    client.on('connecting', () => (stateAtLookup = this.#tracker.state));
+    client.on('connect', () => {
+      const { state } = this.#tracker;
+      const isOutdated = state.kind === 'switched' && state !== stateAtLookup;
+      if (state.kind === 'paused' || isOutdated) this.#reconnect(client);
+    });
+  }
+
   async #verify(client: Redis): Promise<void> {
     const { state } = this.#tracker;
     if (state.kind !== 'switched' || client.status !== 'ready') return;
     const socket = client.stream;
+    // Through a tunnel, the socket's peer is not the address that the client was given.
+    const wasDirected = this.#directedClients.get(client) === state;
     // If the master's name cannot be resolved, the next connection is checked again.
-    const isOnMaster = await isOnServer(client, state.master).catch(() => false);
+    const isOnMaster = wasDirected || (await isOnServer(client, state.master).catch(() => false));
     const isOutdated = this.#isClosed || this.#tracker.state !== state || client.stream !== socket;
     if (isOutdated) return;
     if (isOnMaster) {
@@ -97,7 +127,8 @@ export class FailoverGate implements SendGate {
   }
 
   #reconnect(client: Redis): void {
-    if (client.status !== 'ready' || this.#leavingClients.has(client)) return;
+    const hasSocket = client.status === 'connect' || client.status === 'ready';
+    if (!hasSocket || this.#leavingClients.has(client)) return;
     this.#leavingClients.add(client);
     client.disconnect(true);
   }

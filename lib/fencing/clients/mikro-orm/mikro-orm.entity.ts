@@ -24,8 +24,9 @@ export interface Property {
   readonly object?: boolean;
 }
 
-interface Metadata {
+export interface Metadata {
   readonly class: object;
+  readonly className: string;
   readonly root: Metadata;
   readonly props: readonly Property[];
   readonly relations: readonly Property[];
@@ -47,6 +48,7 @@ interface State {
   /** Overrides whether a relation to the entity is serialized as an object. An INSERT sets it on related entities. */
   __populated?: boolean;
   __em: unknown;
+  hasPrimaryKey(): boolean;
   toReference(): object;
   getSchema(): string | undefined;
 }
@@ -141,4 +143,32 @@ export function isUnloaded(value: unknown): boolean {
 export function listProperties(entity: Entity): Property[] {
   const isComputed = ({ getter, persist }: Property): boolean => getter === true && persist === false;
   return getState(entity).__meta.props.filter((prop) => !prop.primary && !prop.embedded && !isComputed(prop));
+}
+
+/** Includes the new entities that a flush would reach through a relation. */
+export function listEntities(em: EntityOwner): Entity[] {
+  const entities = new Set([...getIdentityMap(em), ...em.getUnitOfWork(false).getPersistStack()]);
+  for (const entity of entities) {
+    for (const { name } of getState(entity).__meta.relations) {
+      const value = entity[name];
+      for (const target of isCollection(value) ? value.getItems(false) : [getTarget(value)])
+        if (target) entities.add(target);
+    }
+  }
+  return [...entities];
+}
+
+export function isNew(entity: Entity): boolean {
+  const { __initialized: isInitialized, __originalEntityData: snapshot } = getState(entity);
+  return isInitialized && !snapshot;
+}
+
+/** MikroORM's own `computeChangeSets()` would run hooks, and validate the new entities. */
+export function isChanged(em: EntityOwner, entity: Entity): boolean {
+  const { __meta: meta, __originalEntityData: snapshot } = getState(entity);
+  if (!snapshot) return isNew(entity);
+  const values = meta.props.filter(({ kind, mappedBy }) => kind === 'm:n' && !mappedBy).map(({ name }) => entity[name]);
+  const comparator = em.getComparator();
+  const changes = comparator.diffEntities(meta.class, snapshot, comparator.prepareEntity(entity));
+  return Object.keys(changes).length > 0 || values.some((value) => isCollection(value) && value.isDirty());
 }

@@ -1,66 +1,62 @@
 // A joined method flushes at its end, as it would in its own transaction. Otherwise the next one's SQL misses its changes.
 
 import { hasMethods, type Methods } from '../../transaction/client/transaction-client.js';
+import { createConflictError, type GuardedManager, guardFlushes } from './mikro-orm.branches.js';
 import {
   type Entity,
   type EntityOwner,
-  getIdentityMap,
   getState,
   getTarget,
-  isCollection,
+  isChanged,
+  isNew,
+  listEntities,
 } from './mikro-orm.entity.js';
 
-type Manager = EntityOwner & Methods<'flush'> & { getEventManager(): object };
+type Manager = GuardedManager & Methods<'flush'>;
 
 /** With one of these, a property needs no value in a new entity. */
 const OPTIONAL_FLAGS = ['nullable', 'autoincrement', 'onCreate', 'generated', 'default', 'defaultRaw'];
 
-/** Does not flush changes that the caller has begun, or that it may still complete. */
-export async function flushAfter(em: Manager, body: () => unknown): Promise<unknown> {
+/**
+ * Does not flush changes that the caller has begun, or that it may still complete.
+ *
+ * @param em The manager of the transaction `tx`, or of a savepoint in it.
+ */
+export async function flushAfter(em: Manager, tx: object, body: () => unknown): Promise<unknown> {
+  const guard = guardFlushes(em, tx);
   if (hasChanges(em)) return await body();
   const result = await body();
-  // The caller may still move an orphan to another owner.
-  if (em.getUnitOfWork(false).getOrphanRemoveStack().size > 0) return result;
-  if (listEntities(em).some((entity) => lacksValue(em, entity) || (isNew(entity) && derivesValues(em, entity))))
-    return result;
-  await em.flush().catch((error: unknown) => {
-    // A hook has called the method, and the running flush cannot be nested. The next one writes the changes.
-    if (!(error instanceof Error && error.message.includes('from inside lifecycle hook'))) throw error;
-  });
+  // A queued flush would begin long after the following check.
+  while (guard?.isFlushingElsewhere) await guard.waitForFlush();
+  if (isComplete(em)) await flush(em);
   return result;
 }
 
-/** MikroORM's own `computeChangeSets()` would run hooks, and validate the new entities. */
-function hasChanges(em: EntityOwner): boolean {
-  const [uow, comparator] = [em.getUnitOfWork(false), em.getComparator()];
-  const isChanged = (entity: Entity): boolean => {
-    const { __meta: meta, __originalEntityData: snapshot } = getState(entity);
-    if (!snapshot) return isNew(entity);
-    const values = meta.props
-      .filter(({ kind, mappedBy }) => kind === 'm:n' && !mappedBy)
-      .map(({ name }) => entity[name]);
-    const changes = comparator.diffEntities(meta.class, snapshot, comparator.prepareEntity(entity));
-    return Object.keys(changes).length > 0 || values.some((value) => isCollection(value) && value.isDirty());
-  };
-  return uow.getRemoveStack().size + uow.getOrphanRemoveStack().size > 0 || listEntities(em).some(isChanged);
-}
-
-/** Includes the new entities that a flush would reach through a relation. */
-function listEntities(em: EntityOwner): Entity[] {
-  const entities = new Set([...getIdentityMap(em), ...em.getUnitOfWork(false).getPersistStack()]);
-  for (const entity of entities) {
-    for (const { name } of getState(entity).__meta.relations) {
-      const value = entity[name];
-      for (const target of isCollection(value) ? value.getItems(false) : [getTarget(value)])
-        if (target) entities.add(target);
-    }
+async function flush(em: Manager): Promise<void> {
+  const checked = new Set(listEntities(em));
+  try {
+    await em.flush();
+  } catch (error) {
+    if (!(error instanceof Error)) throw error;
+    // A hook has called the method, and the running flush cannot be nested. The next one writes the changes.
+    if (error.message.includes('from inside lifecycle hook')) return;
+    // Another branch may have begun an entity while the flush awaited its `beforeFlush` subscribers.
+    const invalid = error.name === 'ValidationError' ? getTarget(Reflect.get(error, 'entity')) : undefined;
+    const isBegun = invalid !== undefined && !checked.has(invalid) && lacksValue(em, invalid);
+    throw isBegun ? createConflictError(invalid, 'had not completed', { cause: error }) : error;
   }
-  return [...entities];
 }
 
-function isNew(entity: Entity): boolean {
-  const { __initialized: isInitialized, __originalEntityData: snapshot } = getState(entity);
-  return isInitialized && !snapshot;
+function isComplete(em: Manager): boolean {
+  // The caller may still move an orphan to another owner.
+  if (em.getUnitOfWork(false).getOrphanRemoveStack().size > 0) return false;
+  return !listEntities(em).some((entity) => lacksValue(em, entity) || (isNew(entity) && derivesValues(em, entity)));
+}
+
+function hasChanges(em: EntityOwner): boolean {
+  const uow = em.getUnitOfWork(false);
+  const hasRemovals = uow.getRemoveStack().size + uow.getOrphanRemoveStack().size > 0;
+  return hasRemovals || listEntities(em).some((entity) => isChanged(em, entity));
 }
 
 /** A stored entity lacks only a value that was set to `null`. */
@@ -80,6 +76,6 @@ function lacksValue(em: EntityOwner, entity: Entity): boolean {
 /** Such a hook runs only once, so it would miss a value that the caller sets later, such as a password to hash. */
 function derivesValues(em: Manager, entity: Entity): boolean {
   const { __meta: meta } = getState(entity);
-  const hasHook = (em.getEventManager() as Methods<'hasListeners', boolean>).hasListeners('beforeCreate', meta);
+  const hasHook = em.getEventManager().hasListeners('beforeCreate', meta);
   return hasHook || meta.props.some(({ onCreate }) => (onCreate?.length ?? 0) > 0);
 }

@@ -4,8 +4,10 @@ import { mysql } from '../../../../lib/backends/sql/mysql/index.js';
 import { mysqlStatements } from '../../../../lib/backends/sql/mysql/mysql.statements.js';
 import { Locker } from '../../../../lib/core/index.js';
 import { describeLockBackend } from '../../../../lib/testing/index.js';
+import { describeLockedRows } from '../../../support/fixtures/describe-locked-rows.js';
 import { describeOverflowMarker } from '../../../support/fixtures/describe-overflow-marker.js';
 import { describeSessionLocks } from '../../../support/fixtures/describe-session-locks.js';
+import { openLockTable } from '../../../support/fixtures/sql.fixture.js';
 import { startMysql } from '../../../support/servers/mysql-server.js';
 import { CONCURRENT_RUNNER } from '../../../support/rounds.js';
 import type { Server } from '../../../support/servers/start-server.js';
@@ -33,6 +35,23 @@ describe('MySQL 8', () => {
     await allowed.close?.();
   });
 
+  it('finds the session of a statement that has timed out, and sends no other for its key', async () => {
+    const locker = new Locker(mysql({ url: server.url, table: 'stalled', createTable: true }));
+    const lock = (key: string) => locker.using(key, { wait: 0 }, () => 'granted');
+    const connection = await createConnection(server.url);
+    try {
+      await lock('stuck');
+      await connection.query('BEGIN');
+      await connection.query(`SELECT * FROM stalled WHERE name = 'stuck' FOR UPDATE`);
+      await expect(lock('stuck')).rejects.toThrow();
+      await expect(lock('stuck')).rejects.toThrow('still running earlier lock statements');
+      expect(await lock('other')).toBe('granted');
+    } finally {
+      await connection.end();
+      await locker.close({ drain: 0 });
+    }
+  }, 60_000);
+
   it('accepts every statement', async () => {
     const connection = await createConnection({ uri: server.url, charset: 'utf8mb4' });
     const failures: string[] = [];
@@ -53,6 +72,12 @@ describe('MySQL 8', () => {
     const locker = new Locker(mysql({ url: server.url, table: 'safe_updates', createTable: true }));
     try {
       expect(await (await locker.acquire('order')).release()).toEqual({ released: true });
+      const table = await openLockTable(`${server.url}&table=safe_updates`);
+      try {
+        expect(await table.purge('')).toBeUndefined();
+      } finally {
+        await table.close();
+      }
     } finally {
       await admin.query('SET GLOBAL sql_safe_updates = OFF');
       await Promise.all([admin.end(), locker.close()]);
@@ -66,6 +91,8 @@ describe('MySQL 8', () => {
   });
 
   describeSessionLocks(() => server.url);
+
+  describeLockedRows('mysql', () => server.url);
 
   describeLockBackend(
     'mysql',

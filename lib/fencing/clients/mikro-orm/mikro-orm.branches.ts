@@ -1,0 +1,253 @@
+// Joined methods take turns, so the flush of one runs beside the rest of the previous branch of a `Promise.all()`.
+// MikroORM assumes that nothing changes during a flush: at its end, it regards every pending change as written.
+//
+// A guard follows each flush as a subscriber, and leaves such a change pending for the next one. If that is impossible,
+// the transaction fails. Only the managers of a transaction in which a method has joined get a guard.
+
+import { isPromise } from 'node:util/types';
+import { LockUsageError } from '../../../core/contract/errors.js';
+import { addInterceptor, type Method } from '../../../core/util/intercept.js';
+import { PendingWork } from '../../../core/util/pending-work.js';
+import { checkInternals } from '../../transaction/client/internals.js';
+import type { Methods } from '../../transaction/client/transaction-client.js';
+import type { StatementMonitor } from '../../transaction/statements/statement.monitor.js';
+import { CollectionKeeper } from './mikro-orm.collections.js';
+import { ColumnKeeper } from './mikro-orm.columns.js';
+import { type Entity, type EntityOwner, findManaged, getState } from './mikro-orm.entity.js';
+import { PendingKeeper, schedule } from './mikro-orm.pending.js';
+import { type ChangeSet, getUnitOfWork, isDeletion, type ReportConflict } from './mikro-orm.unit-of-work.js';
+
+type EventManager = Methods<'registerSubscriber', void> & Methods<'hasListeners', boolean>;
+export type GuardedManager = EntityOwner & Methods<'getEventManager', EventManager>;
+
+interface FlushEvent {
+  readonly em: object;
+  readonly entity: Entity;
+  readonly changeSet: ChangeSet;
+}
+
+interface Flush {
+  readonly pending: PendingKeeper;
+  readonly columns: ColumnKeeper;
+  readonly collections: CollectionKeeper;
+  /** The change sets whose hooks are directly followed by those of another one. */
+  readonly followed: Set<ChangeSet>;
+  hasSucceeded: boolean;
+}
+
+const transactions = new WeakMap<object, TransactionGuard>();
+
+/** @param sharedEvents The application's event manager, which must not get a subscriber. */
+export function guardTransaction(tx: object, monitor: StatementMonitor, sharedEvents: object): void {
+  transactions.set(tx, new TransactionGuard(monitor, sharedEvents));
+}
+
+/** @param em The manager of the transaction `tx`, or of a savepoint in it. */
+export function guardFlushes(em: GuardedManager, tx: object): FlushGuard | undefined {
+  return transactions.get(tx)?.guard(em);
+}
+
+/**
+ * Call this before the last flush of a transaction, which has no later one to leave changes to.
+ *
+ * @throws LockUsageError if a change was lost
+ */
+export async function stopGuarding(tx: object): Promise<void> {
+  await transactions.get(tx)?.stop();
+}
+
+export function createConflictError(entity: Entity, action: string, options?: ErrorOptions): LockUsageError {
+  const message =
+    `The transaction was rolled back, because MikroORM would have lost a change: a parallel branch ${action} ` +
+    `an entity of type ${getState(entity).__meta.className}, which conflicts with another branch's flush. Await ` +
+    'the joined methods one after the other, or do this work after their Promise.all().';
+  return new LockUsageError(message, options);
+}
+
+class TransactionGuard {
+  readonly #monitor: StatementMonitor;
+  readonly #sharedEvents: object;
+  readonly #guards = new Map<object, FlushGuard>();
+  /** The first reason why a change could not be kept. */
+  #failure: Error | undefined;
+
+  constructor(monitor: StatementMonitor, sharedEvents: object) {
+    this.#monitor = monitor;
+    this.#sharedEvents = sharedEvents;
+  }
+
+  guard(em: GuardedManager): FlushGuard | undefined {
+    if (em.getEventManager() === this.#sharedEvents) return undefined;
+    if (this.#guards.size === 0) this.#monitor.dispatchWith((args, send) => this.#send(args, send));
+    const reportConflict: ReportConflict = (entity, action) => (this.#failure ??= createConflictError(entity, action));
+    const guard = this.#guards.get(em) ?? new FlushGuard(em, reportConflict);
+    this.#guards.set(em, guard);
+    return guard;
+  }
+
+  async stop(): Promise<void> {
+    for (const guard of this.#guards.values()) await guard.stop();
+    if (this.#failure) throw this.#failure;
+  }
+
+  /** Knex passes a callback for the reply, and Kysely expects a promise. */
+  #send(args: unknown[], send: Method): unknown {
+    const callback = args.at(-1);
+    if (typeof callback === 'function') {
+      return send(...args.slice(0, -1), (...reply: unknown[]) => {
+        this.#beforeReply();
+        return (callback as Method)(...reply);
+      });
+    }
+    const reply = send(...args);
+    return isPromise(reply) ? reply.finally(() => this.#beforeReply()) : reply;
+  }
+
+  #beforeReply(): void {
+    try {
+      for (const guard of this.#guards.values()) guard.beforeReply();
+    } catch (error) {
+      // An entity's getter or custom type has thrown. The driver's callback must not.
+      this.#failure ??= error as Error;
+    }
+  }
+}
+
+export class FlushGuard {
+  readonly #em: GuardedManager;
+  readonly #reportConflict: ReportConflict;
+  /** Lasts until the cleanup, which follows the flushes that MikroORM has queued behind the first one. */
+  readonly #running = new PendingWork();
+  #flush: Flush | undefined;
+  #isStopped = false;
+
+  constructor(em: GuardedManager, reportConflict: ReportConflict) {
+    this.#em = em;
+    this.#reportConflict = reportConflict;
+    const uow = getUnitOfWork(em);
+    const consequence = "a change can be lost if it is made during another branch's flush";
+    if (!checkInternals('MikroORM', uow, ['postCommitCleanup'], consequence)) return;
+    addInterceptor(uow, 'postCommitCleanup', (_, cleanUp) => this.#cleanUp(cleanUp));
+    // This uses the same cleanup, and must discard everything.
+    addInterceptor(uow, 'clear', (_, clear) => {
+      this.#forgetFlush();
+      return clear();
+    });
+    this.#subscribe();
+  }
+
+  /** Whether a flush runs that the caller can wait for, which a hook of that flush cannot. */
+  get isFlushingElsewhere(): boolean {
+    return this.#flush?.pending.identifyCaller() === 'branch';
+  }
+
+  waitForFlush(): Promise<void> {
+    return this.#running.waitUntilIdle();
+  }
+
+  async stop(): Promise<void> {
+    while (this.#flush) await this.waitForFlush();
+    this.#isStopped = true;
+  }
+
+  beforeReply(): void {
+    const flush = this.#flush;
+    if (!flush || flush.hasSucceeded) return;
+    flush.columns.saveAssignments();
+    noteChanges(flush);
+  }
+
+  #subscribe(): void {
+    // Forks and savepoints inherit the subscriber.
+    const inFlush = (listener: (flush: Flush, changeSet: ChangeSet) => void) => (event: FlushEvent) => {
+      if (event.em === this.#em && this.#flush) listener(this.#flush, event.changeSet);
+    };
+    this.#em.getEventManager().registerSubscriber({
+      beforeFlush: ({ em }: FlushEvent) => {
+        if (em === this.#em && !this.#isStopped) this.#startFlush();
+      },
+      onFlush: inFlush((flush) => this.#planFlush(flush)),
+      beforeUpdate: inFlush(({ columns }, changeSet) => columns.watch(changeSet)),
+      afterCreate: inFlush(finishChangeSet),
+      afterUpdate: inFlush(finishChangeSet),
+      afterDelete: inFlush(finishChangeSet),
+      afterFlush: inFlush((flush) => this.#finishFlush(flush)),
+      onInit: (event: FlushEvent) => this.#noteEntity(event),
+    });
+  }
+
+  #startFlush(): void {
+    if (!this.#flush) this.#running.start();
+    this.#flush = {
+      pending: new PendingKeeper(this.#em, this.#reportConflict),
+      columns: new ColumnKeeper(this.#em, this.#reportConflict),
+      collections: new CollectionKeeper(this.#em, this.#reportConflict),
+      followed: new Set(),
+      hasSucceeded: false,
+    };
+  }
+
+  #planFlush(flush: Flush): void {
+    const changeSets = getUnitOfWork(this.#em).getChangeSets();
+    for (const [index, changeSet] of changeSets.entries()) {
+      flush.columns.watch(changeSet);
+      if (shareStatement(changeSet, changeSets[index + 1])) flush.followed.add(changeSet);
+    }
+    flush.pending.begin();
+    flush.collections.noteWritten();
+    noteChanges(flush);
+  }
+
+  #finishFlush(flush: Flush): void {
+    flush.collections.finish();
+    flush.pending.repeatEarlyRemovals();
+    // A queued flush would repeat them, and overwrite newer values.
+    getUnitOfWork(this.#em).getExtraUpdates().clear();
+    flush.hasSucceeded = true;
+  }
+
+  #noteEntity({ em, entity }: FlushEvent): void {
+    const flush = this.#flush;
+    if (!flush) return;
+    if (flush.pending.identifyCaller() === 'flush') {
+      flush.pending.ignoreCreation(entity);
+    } else if (em !== this.#em) {
+      // `em.refresh()` loads the row in a fork.
+      const reloaded = findManaged(this.#em, entity);
+      if (reloaded) flush.columns.noteReload(reloaded);
+    }
+  }
+
+  #cleanUp(cleanUp: Method): void {
+    const flush = this.#flush;
+    this.#forgetFlush();
+    if (flush && !flush.hasSucceeded) flush.pending.checkFailure();
+    const added = flush?.hasSucceeded ? flush.pending.listAdded() : undefined;
+    cleanUp();
+    if (added) schedule(getUnitOfWork(this.#em), added);
+  }
+
+  #forgetFlush(): void {
+    if (this.#flush) this.#running.end();
+    this.#flush = undefined;
+  }
+}
+
+function shareStatement({ type, entity }: ChangeSet, next: ChangeSet | undefined): boolean {
+  return next?.type === type && getState(next.entity).__meta === getState(entity).__meta;
+}
+
+function finishChangeSet(flush: Flush, changeSet: ChangeSet): void {
+  flush.columns.finish(changeSet);
+  // The remaining steps look at every entity, so they run once for each statement.
+  if (flush.followed.has(changeSet)) return;
+  // The last deletions follow the collections, and the early ones are followed by an INSERT.
+  if (!isDeletion(changeSet)) flush.collections.noteWritten();
+  noteChanges(flush);
+}
+
+function noteChanges({ pending, columns, collections }: Flush): void {
+  pending.checkDeletions();
+  columns.refreshExtraUpdates();
+  collections.noteUnwritten();
+}

@@ -1,0 +1,36 @@
+// The parts of MikroORM's unit of work that protect one branch's changes from another branch's flush.
+
+import type { Collection, Entity, EntityOwner, Metadata, Values } from './mikro-orm.entity.js';
+
+export interface ChangeSet {
+  readonly type: string;
+  readonly entity: Entity;
+  /** The values that the statement writes. The values that the database returns are added to them. */
+  readonly payload: Values;
+  /** The snapshot from which `payload` was computed. */
+  readonly originalEntity?: Values;
+  /** The change sets for the parent tables, with table-per-type inheritance in MikroORM 7. */
+  readonly tptChangeSets?: readonly ChangeSet[];
+  readonly persisted: boolean;
+}
+
+/** Values that a flush has taken out of an entity, such as unique ones, to write them with a later statement. */
+type ExtraUpdate = readonly [entity: Entity, names: string | string[], values: unknown];
+
+export type UnitOfWork = ReturnType<EntityOwner['getUnitOfWork']> & {
+  persist(entity: Entity, visited: undefined, options: { cascade: false }): void;
+  remove(entity: Entity, visited: undefined, options: { cascade: false }): void;
+  scheduleOrphanRemoval(entity: Entity): void;
+  /** Whether a query for this entity type flushes first. It is always `false` in a flush and its hooks. */
+  shouldAutoFlush(meta: Metadata): boolean;
+  clearActionsQueue(): void;
+  getChangeSets(): ChangeSet[];
+  getCollectionUpdates(): Collection[];
+  getExtraUpdates(): Set<ExtraUpdate>;
+};
+
+/** Makes the transaction fail. `action` says what a branch has done to `entity`, as in "reloaded". */
+export type ReportConflict = (entity: Entity, action: string) => Error;
+
+export const getUnitOfWork = (em: EntityOwner): UnitOfWork => em.getUnitOfWork(false) as UnitOfWork;
+export const isDeletion = ({ type }: ChangeSet): boolean => type.startsWith('delete');
