@@ -1,7 +1,11 @@
 import { toServerName } from '../../test/support/servers/assert-declared.mjs';
 import { listPackages } from './inspect.mjs';
 
-/** Returns the names that `assertDeclared()` accepts in a project with these requirements. */
+/**
+ * Returns the names that `assertDeclared()` accepts in a project with these requirements.
+ *
+ * @param {{ name: string, isReplaceable: boolean }[]} requirements
+ */
 export function listDeclaredNames(requirements) {
   return requirements.flatMap(({ name, isReplaceable }) => {
     const server = toServerName(name);

@@ -5,7 +5,6 @@ import { mysql } from 'nestjs-locked/mysql';
 import { postgres } from 'nestjs-locked/postgres';
 import { redis, redisQuorum } from 'nestjs-locked/redis';
 import { LockHealthIndicator } from 'nestjs-locked/terminus';
-import { allowWarnings } from '../../support/allow-warnings.js';
 import { createLockTables } from '../../support/fixtures/sql.fixture.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { PostgresReplication } from '../../support/servers/postgres-replication.js';
@@ -78,9 +77,9 @@ describe('on Redis', () => {
   });
 
   it('stays up for a user who may not run INFO', async () => {
-    allowWarnings(/Skipping the ready check/);
-    await master.administer((admin) => admin.acl('SETUSER', 'locker', '-info'));
     await open(redis({ url: master.url }));
+    await master.administer((admin) => admin.acl('SETUSER', 'locker', '-info'));
+    expect(await check()).toEqual(UP);
   });
 
   it('reports a quorum only when too few of its servers accept writes', async () => {
