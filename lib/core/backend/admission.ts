@@ -30,6 +30,8 @@ export interface RoundTripMeter {
 
 const MIN_LIMIT = 32;
 const EXPIRIES_PER_TURN = 32;
+/** The share of the operation timeout without any admission after which the waiting requests count as starved. */
+const STARVED_SHARE = 1 / 2;
 /**
  * A reply is quick if other requests have delayed it by less than `queueing`, and it took less than `total`. Both are
  * shares of the operation timeout. They are small, because the limit doubles once more before slow replies arrive.
@@ -43,6 +45,8 @@ export class Admission {
   #baseRoundTripMs = Infinity;
   /** Since when requests have been in flight without any reply, in monotonic time minus the blocked time. */
   #silentSince = 0;
+  /** Since when requests have waited without any being admitted, in monotonic time minus the blocked time. */
+  #stalledSince = 0;
 
   private constructor(
     private readonly meter: RoundTripMeter,
@@ -72,8 +76,10 @@ export class Admission {
   }
 
   /** Waits for a slot after {@link tryEnter} has found none. */
-  waitToEnter(options: WaitOptions): Promise<void> {
-    return this.#limiter.waitToEnter(options);
+  async waitToEnter(options: WaitOptions): Promise<void> {
+    if (!this.#limiter.hasWaiting) this.#stalledSince = this.#getResponsiveTime();
+    await this.#limiter.waitToEnter(options);
+    this.#stalledSince = this.#getResponsiveTime();
   }
 
   /** Takes up a slot for a request that must not wait. */
@@ -90,8 +96,11 @@ export class Admission {
     const roundTripMs = this.meter.getLatestMs();
     // The base must also be able to rise, for example after a failover to another region.
     const isLightlyLoaded = limit === MIN_LIMIT && runningCount <= MIN_LIMIT;
-    this.#baseRoundTripMs = isLightlyLoaded ? roundTripMs : Math.min(this.#baseRoundTripMs, roundTripMs);
-    this.#silentSince = this.#getResponsiveTime();
+    // Renewals alone can then fill the limit for as long as their leases last, although no burst delays them.
+    const now = this.#getResponsiveTime();
+    const isStarved = hasWaiting && now - this.#stalledSince >= STARVED_SHARE * this.timeoutMs;
+    this.#baseRoundTripMs = isLightlyLoaded || isStarved ? roundTripMs : Math.min(this.#baseRoundTripMs, roundTripMs);
+    this.#silentSince = now;
     if (!hasWaiting) this.#leave(limit - 1);
     else if (this.#isQuick(roundTripMs)) this.#leave(limit + 1);
     else this.#leave(limit - 1 / 2);

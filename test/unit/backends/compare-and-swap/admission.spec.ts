@@ -410,3 +410,17 @@ describe('a fast server that is 100 ms away', () => {
     expect(calls.counts).toEqual({ served: 1_000 });
   });
 });
+
+describe('a fast server that moves far away', () => {
+  it('serves new calls although renewals always fill the smallest limit', async () => {
+    await start(10_000);
+    const holders = await new Calls().addEvenly(200, 3.4, (key) => locker.acquire(key));
+    expect(holders.counts).toEqual({ served: 680 });
+    server.roundTripMs = 250;
+    await advance(1_000);
+
+    const calls = await new Calls().addEvenly(50, 3, tryAcquire);
+    await advance(TIMEOUT_MS + 500);
+    expect(calls.counts).toEqual({ served: 150 });
+  });
+});
