@@ -5,8 +5,9 @@
  * Only the first request for a key waits. Renewals and releases never do, but they take up slots, so that no new work
  * starts while they fall behind.
  *
- * A fixed limit would be too low for a distant server, so the limit follows the round trip. While requests wait, it
- * doubles with each round of quick replies, and halves with each round of slow ones. Otherwise it returns to its minimum.
+ * A fixed limit would be too low for a distant server, so the limit follows the round trip. While more than half of
+ * it is in use, it doubles with each round of quick replies, and halves with each round of slow ones. Otherwise it returns
+ * to its minimum.
  */
 
 import type { LockBackend } from '../contract/backend.js';
@@ -101,7 +102,9 @@ export class Admission {
     const isStarved = hasWaiting && now - this.#stalledSince >= STARVED_SHARE * this.timeoutMs;
     this.#baseRoundTripMs = isLightlyLoaded || isStarved ? roundTripMs : Math.min(this.#baseRoundTripMs, roundTripMs);
     this.#silentSince = now;
-    if (!hasWaiting) this.#leave(limit - 1);
+    // Some slots stay free, because the requests for one shard that hangs would otherwise take the last of them.
+    const isLimitInUse = hasWaiting || runningCount > limit / 2;
+    if (!isLimitInUse) this.#leave(limit - 1);
     else if (this.#isQuick(roundTripMs)) this.#leave(limit + 1);
     else this.#leave(limit - 1 / 2);
   }

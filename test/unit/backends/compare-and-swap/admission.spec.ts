@@ -26,6 +26,8 @@ class ImitationServer {
   readonly store = new ImitationStore();
   roundTripMs = 2;
   isSilent = false;
+  /** The records whose ID has this text are on a shard that does not reply. */
+  silentShard: string | undefined;
   #freeAt = 0;
 
   constructor(private readonly requestsPerSecond: number) {}
@@ -33,9 +35,14 @@ class ImitationServer {
   connect(): LockBackend {
     return compareAndSwapBackend({
       name: 'imitation',
-      read: (id) => this.serve(() => this.store.read(id)),
-      swap: (request) => this.serve(() => this.store.swap(request)),
+      read: (id) => this.#route(id, () => this.store.read(id)),
+      swap: (request) => this.#route(request.id, () => this.store.swap(request)),
     });
+  }
+
+  #route<T>(id: string, request: () => T): Promise<T> {
+    const isOnSilentShard = this.silentShard !== undefined && id.includes(this.silentShard);
+    return isOnSilentShard ? new Promise(() => undefined) : this.serve(request);
   }
 
   async serve<T>(request: () => T): Promise<T> {
@@ -422,5 +429,21 @@ describe('a fast server that moves far away', () => {
     const calls = await new Calls().addEvenly(50, 3, tryAcquire);
     await advance(TIMEOUT_MS + 500);
     expect(calls.counts).toEqual({ served: 150 });
+  });
+});
+
+describe('a server with a shard that hangs', () => {
+  it('serves the keys of its other shards', async () => {
+    await start(10_000);
+    server.silentShard = 'silent';
+    const healthy = new Calls();
+    for (let step = 0; step < 60; step++) {
+      new Calls().addMany(3, (key) => shortCall(`silent ${key}`));
+      healthy.addMany(7, shortCall);
+      await advance(100);
+    }
+    await advance(2 * TIMEOUT_MS);
+    expect(healthy.counts).toEqual({ served: 420 });
+    expect(healthy.getDurations('served').max).toBeLessThan(TIMEOUT_MS);
   });
 });
