@@ -6,10 +6,11 @@ export interface RawResponse {
   readonly socket?: unknown;
   readonly req?: { readonly socket?: unknown };
   /** Only with HTTP/2. */
-  readonly stream?: Pick<RawResponse, 'destroyed' | 'once' | 'off'> & { readonly closed?: boolean };
+  readonly stream?: Pick<RawResponse, 'destroyed' | 'once' | 'removeListener'> & { readonly closed?: boolean };
   readonly headersSent: boolean;
   once(event: 'close' | 'finish', listener: () => void): unknown;
-  off(event: 'close' | 'finish', listener: () => void): unknown;
+  /** The mock responses of node-mocks-http have no `off`. */
+  removeListener(event: 'close' | 'finish', listener: () => void): unknown;
   setHeader(name: string, value: string): unknown;
 }
 
@@ -42,8 +43,8 @@ export function onResponseEnd(raw: RawResponse, listener: () => void): () => voi
   raw.once('finish', onFinish);
   return () => {
     socketListeners?.delete(listener);
-    (stream ?? raw).off('close', listener);
-    raw.off('finish', onFinish);
+    (stream ?? raw).removeListener('close', listener);
+    raw.removeListener('finish', onFinish);
   };
 }
 

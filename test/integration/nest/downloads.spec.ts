@@ -279,6 +279,13 @@ describe('a returned stream', () => {
     await expectStillLocked();
   });
 
+  it('releases its lock after a mock response without off(), as in node-mocks-http', async () => {
+    const response = Object.assign(new PassThrough(), { writeHead: () => undefined, off: undefined });
+    source = Readable.from(['a']);
+    (await reports.open()).pipe(response);
+    await expectRelease();
+  });
+
   it('leaves no listener on a response that continues with other streams', async () => {
     const added: number[] = [];
     const countListeners = (response: EventEmitter): number =>
