@@ -110,9 +110,22 @@ describe('configuration errors', () => {
     return Orders;
   };
 
+  const compileWithOptions = (options: unknown): Promise<unknown> =>
+    Test.createTestingModule({ imports: [LockModule.forRoot(options as never)] }).compile();
+
+  it('starts if a test replaces a module without options', async () => {
+    const unconfigured = LockModule.forRoot(undefined as never);
+    const app = await Test.createTestingModule({ imports: [unconfigured] })
+      .overrideModule(unconfigured)
+      .useModule(LockModule.forRoot({ backend: memory() }))
+      .compile();
+    await expect(app.get(LockService).using('key', () => 'done')).resolves.toBe('done');
+    await app.close();
+  });
+
   it.each<[string, () => unknown, RegExp]>([
-    ['forRoot()', () => LockModule.forRoot(undefined as never), /forRoot\(\{ backend: /],
-    ['forRoot(null)', () => LockModule.forRoot(null as never), /forRoot\(\{ backend: /],
+    ['forRoot()', () => compileWithOptions(undefined), /forRoot\(\{ backend: /],
+    ['forRoot(null)', () => compileWithOptions(null), /forRoot\(\{ backend: /],
     ['forRootAsync()', () => LockModule.forRootAsync(undefined as never), /`useFactory`/],
     [
       'a factory without a result',
