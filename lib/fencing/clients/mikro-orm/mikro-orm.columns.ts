@@ -15,7 +15,8 @@ interface Assignment {
 /** An INSERT or UPDATE that has not finished. */
 interface Write {
   readonly changeSet: ChangeSet;
-  readonly snapshot: Values | undefined;
+  /** The entity's snapshot before the statement's reply. */
+  snapshot: Values | undefined;
   assignments: Assignment[];
   isReloaded: boolean;
 }
@@ -51,8 +52,16 @@ export class ColumnKeeper {
   saveAssignments(): void {
     for (const write of this.#writes.values()) {
       const { entity, payload, persisted, type } = write.changeSet;
+      const snapshot = getState(entity).__originalEntityData;
+      const hasNewSnapshot = snapshot !== write.snapshot;
+      if (persisted && hasNewSnapshot) {
+        // The hooks after the statement are running. This reply may reload the entity, which is no assignment.
+        this.finish(write.changeSet);
+        continue;
+      }
+      write.snapshot = snapshot;
       if (persisted) this.#restoreAssignments(write);
-      else if (type !== 'create' && getState(entity).__originalEntityData !== write.snapshot) write.isReloaded = true;
+      else if (type !== 'create' && hasNewSnapshot) write.isReloaded = true;
       write.assignments = this.#listUnwritten(write.changeSet).map((name) => {
         const [owner, field] = locate(entity, name);
         return { name, value: owner?.[field], sent: payload[name] };

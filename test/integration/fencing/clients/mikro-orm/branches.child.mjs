@@ -350,6 +350,18 @@ const SCENARIOS = {
       await join(() => item.stock--);
     },
   ],
+  'the SQL of a hook that reloads its entity, once': [
+    STOCK,
+    async () => {
+      const { item } = await load();
+      const afterUpdate = async () => {
+        await em.execute('UPDATE shop_item SET stock = stock + 100 WHERE id = 1');
+        await em.refresh(item);
+      };
+      subscribe({ afterUpdate });
+      await join(() => item.stock--);
+    },
+  ],
   'an entity that is completed after a query': [
     AMOUNTS,
     async () => {

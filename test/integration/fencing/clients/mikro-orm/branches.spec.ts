@@ -57,6 +57,7 @@ describe.each(['postgres', 'mariadb'] as const)('on %s', (engine) => {
       ['the replacement of children that are not loaded', [9]],
       ['a tag that a hook adds to a collection that will be written', [1, 2, 3]],
       ['a payload that a subscriber edits, once', [8]],
+      ['the SQL of a hook that reloads its entity, once', [109]],
       ['new entities that refer to each other', [1, 4]],
       ['an added tag', [1, 3]],
       ['a removed tag', []],
