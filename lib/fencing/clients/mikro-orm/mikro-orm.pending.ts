@@ -1,6 +1,15 @@
 // When a flush ends, MikroORM discards every pending creation and removal, including those that came too late for it.
 
-import { type Entity, type EntityOwner, getState, isChanged, isNew, type Metadata } from './mikro-orm.entity.js';
+import {
+  type Entity,
+  type EntityOwner,
+  getState,
+  getTarget,
+  isChanged,
+  isCollection,
+  isNew,
+  type Metadata,
+} from './mikro-orm.entity.js';
 import {
   type ChangeSet,
   getUnitOfWork,
@@ -69,8 +78,9 @@ export class PendingKeeper {
   /** The flush deletes an entity even if its removal has been cancelled since. */
   checkDeletions(): void {
     const isWaiting = (entity: Entity): boolean => getState(entity).__managed === true;
+    const isCancelled = (entity: Entity): boolean => !this.#uow.getRemoveStack().has(entity) && !isReloadedItem(entity);
     const rescued =
-      this.#deleted.find((entity) => isWaiting(entity) && !this.#uow.getRemoveStack().has(entity)) ??
+      this.#deleted.find((entity) => isWaiting(entity) && isCancelled(entity)) ??
       this.#deletedOrphans.find((entity) => isWaiting(entity) && !this.#uow.getOrphanRemoveStack().has(entity));
     if (rescued) this.#reportConflict(rescued, 'cancelled the removal of');
   }
@@ -135,6 +145,17 @@ export class PendingKeeper {
     const queued = persisted[0] ?? removed[0] ?? orphans[0];
     this.#queuedType = queued && getState(queued).__meta;
   }
+}
+
+/**
+ * MikroORM 7 persists the items of a collection that it loads, which is no request to keep them. A removal takes an
+ * entity out of its owner's collection, and only loading puts it back without making the collection dirty.
+ */
+function isReloadedItem(entity: Entity): boolean {
+  return getState(entity).__meta.relations.some(({ kind, name, inversedBy }) => {
+    const collection = kind === 'm:1' && inversedBy ? getTarget(entity[name])?.[inversedBy] : undefined;
+    return isCollection(collection) && !collection.isDirty() && collection.getItems(false).includes(entity);
+  });
 }
 
 export function schedule(uow: UnitOfWork, { persisted, removed, orphans }: Pending): void {

@@ -530,6 +530,18 @@ const SCENARIOS = {
       await join(() => em.create(Line, { amount: 2 }));
     },
   ],
+  'the removal of a child whose collection a hook loads': [
+    PARTS,
+    async () => {
+      const item = await em.findOneOrFail(Item, 1);
+      const part = await em.findOneOrFail(Part, 1);
+      subscribe({ beforeUpdate: () => item.parts.load() });
+      await join(() => {
+        item.stock--;
+        em.remove(part);
+      });
+    },
+  ],
   'a cancelled removal': [
     AMOUNTS,
     async () => {

@@ -68,6 +68,7 @@ describe.each(['postgres', 'mariadb'] as const)('on %s', (engine) => {
       ['a change before a queued flush', [8]],
       ['a change after a failed flush and refresh()', [9]],
       ['a removal that a subscriber turns into one update', [7]],
+      ['the removal of a child whose collection a hook loads', [2]],
       ['the work of a joined method that a hook calls', [9]],
     ])('stores %s', (scenario, stored) => {
       expect(results[scenario]).toEqual([{ stored }, { stored }]);
