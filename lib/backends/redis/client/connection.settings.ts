@@ -24,6 +24,9 @@ const RECONNECT = { andReject: 1, andResend: 2 } as const;
 export function getClientOptions(options: RedisOptions, timeoutMs: number): RedisOptions {
   // ioredis asks one Sentinel at a time, and by default waits for ever. This leaves half of the time for the next one.
   const sentinelTimeoutMs = (TIMEOUT_SHARES.redisConnect * timeoutMs) / 2;
+  // A failover closes new connections during their handshake. Without a ready check, ioredis 5 would take the failure
+  // of its CLIENT SETINFO for the end of the handshake, report a closed connection as ready, and never reconnect.
+  const mustSkipClientInfo = Boolean(options.sentinels) && options.enableReadyCheck === false;
   return {
     ...CONNECTION_SETTINGS,
     connectTimeout: timeoutMs,
@@ -31,6 +34,7 @@ export function getClientOptions(options: RedisOptions, timeoutMs: number): Redi
     socketTimeout: timeoutMs,
     reconnectOnError: reconnectIfReadOnly((TIMEOUT_SHARES.redisReply * timeoutMs) / 2),
     ...options,
+    ...(mustSkipClientInfo && { disableClientInfo: true }),
     sentinelCommandTimeout: options.sentinelCommandTimeout ?? sentinelTimeoutMs,
     // The detector reacts too late to protect locks. On ioredis 5, it crashes the process if a Sentinel hangs or
     // rejects the password.
