@@ -68,6 +68,7 @@ export class FailoverGate implements SendGate {
       return applyNatMap(state.master, client.options.natMap);
     });
     this.#preventResendsToOldMaster(client);
+    this.#preventBackoff(client);
     client.on('ready', () => {
       void this.#verify(client);
       this.#watcher.warnIfUnwatched();
@@ -106,6 +107,13 @@ export class FailoverGate implements SendGate {
       const isOutdated = state.kind === 'switched' && state !== stateAtLookup;
       if (state.kind === 'paused' || isOutdated) this.#reconnect(client);
     });
+  }
+
+  /** A connection that this gate has closed is not a failed attempt. A growing delay would fail the held-back calls. */
+  #preventBackoff(client: Redis): void {
+    const { retryStrategy } = client.options;
+    if (!retryStrategy) return;
+    client.options.retryStrategy = (attempt) => retryStrategy(this.#leavingClients.has(client) ? 1 : attempt);
   }
 
   async #verify(client: Redis): Promise<void> {
