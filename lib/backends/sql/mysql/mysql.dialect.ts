@@ -17,7 +17,9 @@ import {
 import { flushesEachCommit } from './flush-log.js';
 import { MariadbBatches } from './mariadb.batches.js';
 import { diagnoseMysql } from '../../../sql-common/mysql.diagnosis.js';
+import { plainPurgeSql, type PurgeSql } from '../table/common.statements.js';
 import { type Mysql2Pool, MysqlPool } from './mysql.pool.js';
+import { skippingPurgeSql } from './mysql.purge.js';
 import { MysqlRenewals } from './mysql.renewals.js';
 import { MysqlRunner } from './mysql.runner.js';
 import { lockTableDdl, mysqlMarkDialect, mysqlStatements } from './mysql.statements.js';
@@ -45,6 +47,7 @@ interface ServerFeatures {
   readonly isMariadb: boolean;
   readonly hasBatches: boolean;
   readonly hasSessionLocks: boolean;
+  readonly logsStatements: boolean;
 }
 
 /** The dialect for MySQL and MariaDB. It uses a small dedicated mysql2 pool. */
@@ -101,14 +104,17 @@ export class MysqlDialect implements Dialect {
     const sessions = new SessionLocks(pool, scheduler, sessionLockStatements(features.isMariadb), limit);
     // If the server is at its connection limit, the retry can then use the connection of a session.
     pool.onConnectError = () => sessions.suspend();
-    const sql = mysqlStatements(this.#table, this.#markTable);
+    // A replica that repeats the statement would also delete the rows that this server has skipped.
+    const purgeSql = features.logsStatements ? plainPurgeSql : skippingPurgeSql;
+    const sql = mysqlStatements(this.#table, this.#markTable, purgeSql);
     const renewals = new MysqlRenewals(pool, scheduler, sql.renew, this.settings.onWarning, batches);
-    return new MysqlTable(pool, sql, runner, this.#createMarkTable(pool, runner), sessions, renewals, batches);
+    const marks = this.#createMarkTable(pool, runner, purgeSql);
+    return new MysqlTable(pool, sql, runner, marks, sessions, renewals, batches);
   }
 
-  #createMarkTable(pool: MysqlPool, runner: MysqlRunner): MarkTable {
+  #createMarkTable(pool: MysqlPool, runner: MysqlRunner, purgeSql: PurgeSql): MarkTable {
     const table = this.#markTable;
-    return new MarkTable(markStatements(table, mysqlMarkDialect), {
+    return new MarkTable(markStatements(table, { ...mysqlMarkDialect, purgeSql }), {
       prepare: () =>
         this.#prepareTable((text) => pool.execute({ text }), table, 'mark', buildMarkTableDdl(table, mysqlMarkDialect)),
       isMissing: (error) => diagnoseMysql(error).kind === 'unprepared',
@@ -174,7 +180,7 @@ async function detectFeatures(pool: MysqlPool, version: string): Promise<ServerF
     },
   );
   const hasBatches = isMariadb && !isOlder(version, MIN_BATCH_VERSION) && !logsStatements;
-  return { isMariadb, hasBatches, hasSessionLocks: !logsStatements };
+  return { isMariadb, hasBatches, hasSessionLocks: !logsStatements, logsStatements };
 }
 
 /** Compares the major and minor version. For example, "10.11.16-MariaDB" is older than 11, but not older than 10.6. */

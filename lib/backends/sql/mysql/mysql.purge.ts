@@ -11,7 +11,7 @@ const SKIP_LOCKED = '/*!80001 SKIP LOCKED */ /*M!100600 SKIP LOCKED */';
  * The LIMIT keeps the server from merging the subquery into the join. The join order and the index are fixed, because a
  * scan would wait for the skipped rows.
  */
-export const purgeSql: PurgeSql = (table, isInSlice, isObsolete) => `DELETE ${table} FROM (
+export const skippingPurgeSql: PurgeSql = (table, isInSlice, isObsolete) => `DELETE ${table} FROM (
   SELECT name AS obsolete_name FROM ${table} WHERE ${isInSlice} AND ${isObsolete}
   ORDER BY name LIMIT ${PURGE_SLICE_ROWS} FOR UPDATE ${SKIP_LOCKED}
 ) AS obsolete_rows STRAIGHT_JOIN ${table} FORCE INDEX (PRIMARY) ON name = obsolete_name

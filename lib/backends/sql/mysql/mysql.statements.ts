@@ -12,9 +12,15 @@ import {
   WRITER_MARKER,
   sharedMarkerSql,
 } from '../table/lock-row.js';
-import { maintenanceStatements, rowColumns, snapshotColumns, writeProbeStatement } from '../table/common.statements.js';
+import {
+  maintenanceStatements,
+  type PurgeSql,
+  rowColumns,
+  snapshotColumns,
+  writeProbeStatement,
+} from '../table/common.statements.js';
 import { asVital, sqlTag } from '../table/statement.js';
-import { purgeSql } from './mysql.purge.js';
+import { skippingPurgeSql } from './mysql.purge.js';
 import { MAX_LENGTH_IF_RESERVED } from './owner-column.js';
 import { LOCK_TERM, UNLOCK_TERM } from './session-lock.statements.js';
 
@@ -53,7 +59,6 @@ export const mysqlMarkDialect: MarkDialect = {
   tableOptions: ' ENGINE=InnoDB',
   sql,
   asBigint: '',
-  purgeSql,
   orReplaceExpired: () => `ON DUPLICATE KEY UPDATE
   mark = IF(ends_at <= ${NOW}, VALUES(mark), mark),
   ends_at = IF(ends_at <= ${NOW}, VALUES(ends_at), ends_at)`,
@@ -89,7 +94,7 @@ export function lockTableDdl(table: string): string {
  * No result depends on whether an assignment sees the old or the new value of a column, because the two servers can
  * differ in that.
  */
-export function mysqlStatements(table: string, markTable: string) {
+export function mysqlStatements(table: string, markTable: string, purgeSql: PurgeSql = skippingPurgeSql) {
   const isRetry = `${HOLDER} = :name AND expires_at > ${NOW}`;
   const nextToken = `GREATEST(last_token + 1, ${NOW_US})`;
   const extendedExpiry = extendExpiry(':leaseMs');
