@@ -350,6 +350,18 @@ const SCENARIOS = {
       await join(() => item.stock--);
     },
   ],
+  'the SQL of a hook that reloads its entity, once': [
+    STOCK,
+    async () => {
+      const { item } = await load();
+      const afterUpdate = async () => {
+        await em.execute('UPDATE shop_item SET stock = stock + 100 WHERE id = 1');
+        await em.refresh(item);
+      };
+      subscribe({ afterUpdate });
+      await join(() => item.stock--);
+    },
+  ],
   'an entity that is completed after a query': [
     AMOUNTS,
     async () => {
@@ -516,6 +528,18 @@ const SCENARIOS = {
       const { item } = await load();
       subscribe({ afterCreate: () => run(() => item.stock--) });
       await join(() => em.create(Line, { amount: 2 }));
+    },
+  ],
+  'the removal of a child whose collection a hook loads': [
+    PARTS,
+    async () => {
+      const item = await em.findOneOrFail(Item, 1);
+      const part = await em.findOneOrFail(Part, 1);
+      subscribe({ beforeUpdate: () => item.parts.load() });
+      await join(() => {
+        item.stock--;
+        em.remove(part);
+      });
     },
   ],
   'a cancelled removal': [
