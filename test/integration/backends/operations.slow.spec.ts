@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { loadBackend } from '../../../lib/backends/backend.loader.js';
 import { every, Locker, type LockerOptions } from '../../../lib/core/index.js';
+import { allowWarnings } from '../../support/allow-warnings.js';
 import { Lockers } from '../../support/cli/lockers.js';
 import { CONTENDED_BACKENDS, type ContendedBackend } from '../../support/fixtures/contended-backends.js';
 import { IS_FULL_RUN } from '../../support/rounds.js';
@@ -29,6 +30,7 @@ describe.each(Object.entries(CONTENDED_BACKENDS))('inspection and revoking on %s
   // One test covers all lock modes, because each needs the same wait for heartbeats.
   test('names the holders of every lock mode, and revokes exactly the chosen grants', async () => {
     const [first, second, operator] = [await open('first'), await open('second'), await open('operator')];
+    allowWarnings(/`<a>` is literal text/);
     const key = 'größe:"<a>"\\';
     const exclusive = await first.acquire(key);
     const waiting = second.acquire(key, { wait: '1m' });

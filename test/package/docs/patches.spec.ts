@@ -8,6 +8,7 @@ const OWN_OBJECTS: readonly string[] = [
   'connection.view connection',
   'errors name',
   'event-dispatchers _origin',
+  'failover.gate retryStrategy',
   'fenced.transaction listSavepoints',
   'fenced.transaction session',
   'fenced.transaction unit',
@@ -45,6 +46,7 @@ const UNDETECTED = [
   'enhancers',
   'lock.binding',
   'locked.decorator',
+  'mikro-orm.collections',
   'module-order',
   'sqlite.active-record',
 ];

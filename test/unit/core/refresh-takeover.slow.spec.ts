@@ -114,6 +114,8 @@ describe('refresh() in a process that waits for another one', () => {
       locker.refresh(new FakeCache(fixture.clock), 'rates', TIMES, () => load(loadMs));
     const calls = watch(Promise.all(others.map(refresh)));
     await fixture.clock.advance(loadMs + 1);
+    // Each handoff takes a turn of the event loop, but no time.
+    await fixture.settle();
     expect([loads, warnings]).toEqual([4, Array(3).fill(expect.stringContaining("not in this process's cache"))]);
     await fixture.clock.advance(loadMs);
     expect(calls.state).toBe('done');

@@ -71,7 +71,11 @@ describe('redis: startup checks', () => {
   );
 
   it('require exactly the privileges that SECURITY.md lists', async () => {
-    const documented = (await readFile('SECURITY.md', 'utf8')).match(/(?<=[\s`])[+~&-]@?[a-z][a-z:*|#-]*(?=[\s`])/g);
+    const page = await readFile('SECURITY.md', 'utf8');
+    // The specs of Sentinel check its privileges.
+    const documented = page
+      .replace(/^### Sentinel privileges$.*?^## /ms, '')
+      .match(/(?<=[\s`])[+~&-]@?[a-z][a-z:*|#-]*(?=[\s`])/g);
     expect(new Set(documented)).toEqual(
       new Set([
         ...LEAST_PRIVILEGES,
