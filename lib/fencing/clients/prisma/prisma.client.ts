@@ -14,7 +14,7 @@ import {
 } from '../../transaction/client/transaction-client.js';
 import { getRoot, joinedClients } from './prisma.internals.js';
 import { sendUntilRun } from './prisma.requests.js';
-import { watchPrisma } from './prisma.view.js';
+import { refuseControl, watchPrisma } from './prisma.view.js';
 
 /**
  * By default, Prisma ends a transaction after 5 s and waits 2 s for a connection. The lease and the server's timeouts
@@ -47,6 +47,8 @@ export function prismaTransactions<Client extends WithMethods<'$transaction' | '
 function queryPrisma(tx: unknown, sql: string): Promise<unknown> {
   return sendUntilRun(async () => {
     await setImmediate();
+    const refusal = refuseControl(tx, sql);
+    if (refusal) throw refusal;
     // A client that joins transactions must not take this for a query of the application.
     return await runWithoutCaller(async () => await findRawQuery(tx).call(tx, sql));
   });

@@ -17,6 +17,13 @@ const INTERNALS = [
 ];
 const PRISMA_RAW_METHODS = new Set<unknown>(['$queryRaw', '$queryRawUnsafe', '$executeRaw', '$executeRawUnsafe']);
 
+const monitorsByView = new WeakMap<object, StatementMonitor>();
+
+/** Returns the error with which a view refuses this SQL, for a statement that does not go through the view's methods. */
+export function refuseControl(tx: unknown, sql: string): Error | undefined {
+  return monitorsByView.get(tx as object)?.refuseControl(sql);
+}
+
 /** Prisma does not expose its connection. Only raw SQL and nested transactions can end the transaction. */
 export function watchPrisma(tx: object, monitor: StatementMonitor): WatchedTransaction {
   const isMock = !INTERNALS.some((path) => Reflect.get(tx, path.replace(/\..*/, '')));
@@ -39,7 +46,7 @@ function createPrismaView(tx: object, monitor: StatementMonitor, nested: NestedT
       (callback) => begin(callback, options),
       (inner, nextLevel) => work(createPrismaView(inner, monitor, nextLevel)),
     );
-  return new Proxy(tx, {
+  const view = new Proxy(tx, {
     get(_, name, receiver) {
       const member: unknown = Reflect.get(tx, name, receiver);
       if (typeof member !== 'function' || (name !== '$transaction' && !PRISMA_RAW_METHODS.has(name))) return member;
@@ -56,6 +63,8 @@ function createPrismaView(tx: object, monitor: StatementMonitor, nested: NestedT
       };
     },
   });
+  monitorsByView.set(view, monitor);
+  return view;
 }
 
 /** A query of Prisma starts when it is awaited. */
