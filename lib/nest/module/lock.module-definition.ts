@@ -29,17 +29,17 @@ const generated = new ConfigurableModuleBuilder<LockModuleOptions>({ moduleName:
 const GeneratedModuleClass = generated.ConfigurableModuleClass;
 const MODULE_OPTIONS_TOKEN = generated.MODULE_OPTIONS_TOKEN;
 
-const PASS_OPTIONS =
-  "Pass them as in LockModule.forRoot({ backend: 'redis://localhost:6379' }). " +
-  'The factory of forRootAsync() must return an object with `backend`.';
+const RETURN_OPTIONS = 'The factory of LockModule.forRootAsync() must return an object with `backend`.';
 const PASS_ASYNC_OPTIONS =
   'Pass an object with `useFactory`, `useClass` or `useExisting` to LockModule.forRootAsync().';
 
-/**
- * The generated `forRootAsync()` would throw a TypeError if it got no options. Those of `forRoot()` are checked at startup,
- * because a module that a test replaces needs none.
- */
+/** The generated methods would throw a TypeError if they got no options. */
 export const ConfigurableModuleClass: typeof GeneratedModuleClass = class extends GeneratedModuleClass {
+  static override forRoot(options: (LockModuleOptions & LockModuleExtras) | null | undefined): DynamicModule {
+    // The startup reports the missing `backend`. A module that a test replaces never gets there.
+    return super.forRoot(options ?? ({} as LockModuleOptions));
+  }
+
   static override forRootAsync(
     options: ConfigurableModuleAsyncOptions<LockModuleOptions, 'createLockOptions'> & LockModuleExtras,
   ): DynamicModule {
@@ -68,7 +68,7 @@ function addProviders(definition: DynamicModule, extras: LockModuleExtras & Lock
   const transactions: Provider = {
     provide: ApplicationTransactionRunner,
     useFactory: (moduleRef: ModuleRef, options: LockModuleOptions) =>
-      new ApplicationTransactionRunner(moduleRef, requireOptions(options, PASS_OPTIONS)),
+      new ApplicationTransactionRunner(moduleRef, requireOptions(options, RETURN_OPTIONS)),
     inject: [ModuleRef, MODULE_OPTIONS_TOKEN],
   };
   const services = names.map((name): Provider => ({

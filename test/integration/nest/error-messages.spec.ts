@@ -124,8 +124,8 @@ describe('configuration errors', () => {
   });
 
   it.each<[string, () => unknown, RegExp]>([
-    ['forRoot()', () => compileWithOptions(undefined), /forRoot\(\{ backend: /],
-    ['forRoot(null)', () => compileWithOptions(null), /forRoot\(\{ backend: /],
+    ['forRoot()', () => compileWithOptions(undefined), /`backend`.*redis:\/\/localhost/],
+    ['forRoot(null)', () => compileWithOptions(null), /`backend`.*redis:\/\/localhost/],
     ['forRootAsync()', () => LockModule.forRootAsync(undefined as never), /`useFactory`/],
     [
       'a factory without a result',

@@ -23,7 +23,7 @@ const getSkuKeys = ({ items }: Cart) => items.map(({ id }) => `sku:${id as strin
 class Orders {
   @Post('day')
   @Locked('day:<day>')
-  day(@Body('day', ParseDatePipe) day: Date): Promise<string> {
+  day(@Body('day', new ParseDatePipe()) day: Date): Promise<string> {
     return Promise.resolve(day.toISOString());
   }
 

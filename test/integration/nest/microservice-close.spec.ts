@@ -1,8 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Module } from '@nestjs/common';
-import { NestFactory } from '@nestjs/core';
+import { NestApplicationContext, NestFactory } from '@nestjs/core';
 import { type MicroserviceOptions, Server } from '@nestjs/microservices';
 import { LockModule, LockService, memory } from 'nestjs-locked';
+import { IS_NESTJS_11 } from '../../support/nestjs-version.js';
 import { getResultOrCode } from './support.js';
 
 /** An imitation of a transport whose `close()` waits for its running handlers, as that of Kafka does. */
@@ -70,8 +71,10 @@ describe('shutdown.wait and the transport of a microservice', () => {
   it('still limits waits after the transport has closed during a shutdown', async () => {
     const { app, strategy, locks } = await startStandalone();
     const lease = await locks.acquire('busy');
-    // A signal closes the transport after the first hooks. This is the method that its listener calls.
-    const closed = (app as unknown as { shutdown(): Promise<void> }).shutdown();
+    // A signal closes the transport after the first hooks. These methods take the steps of its listener.
+    const closed = IS_NESTJS_11
+      ? NestApplicationContext.prototype.close.call(app)
+      : (app as unknown as { shutdown(): Promise<void> }).shutdown();
     const result = await locks.using('running', async () => {
       await sleep(100);
       await strategy.close();

@@ -6,6 +6,7 @@ import { VersioningType } from '@nestjs/common';
 import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core';
 import { detached, Locker, memory } from 'nestjs-locked';
 import type { DashboardState } from '../../../../lib/nest/dashboard/dashboard.messages.js';
+import { allowWarnings } from '../../../support/allow-warnings.js';
 import { launchChromium } from '../../../support/launch-chromium.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
 import { closeDashboards, PLATFORMS, startDashboard } from './dashboard.fixture.js';
@@ -19,6 +20,9 @@ import {
   SCRIPT_KEY,
   UNUSUAL_STATE,
 } from './sample-state.js';
+
+// Some keys contain HTML.
+allowWarnings(/`<script>` is literal text/);
 
 let browser: Browser;
 /** Uncaught errors and violations of the Content-Security-Policy. */
