@@ -37,7 +37,7 @@ const PASS_ASYNC_OPTIONS =
 export const ConfigurableModuleClass: typeof GeneratedModuleClass = class extends GeneratedModuleClass {
   static override forRoot(options: (LockModuleOptions & LockModuleExtras) | null | undefined): DynamicModule {
     // The startup reports the missing `backend`. A module that a test replaces never gets there.
-    return super.forRoot(options ?? ({} as LockModuleOptions));
+    return super.forRoot(options ?? {});
   }
 
   static override forRootAsync(
