@@ -24,6 +24,9 @@ const MONITORING_BASE = ['^lib/monitoring/(metrics/|[^/]+$)', CORE, '^lib/nest/'
 /** The folders in `lib/core/`, lowest first. */
 const CORE_LAYERS = [
   'util',
+  'async-context',
+  'time',
+  'warnings',
   'contract',
   'keys',
   'diagnostics',

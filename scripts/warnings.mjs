@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { main, ScriptError } from './support/script.mjs';
 import { DESCRIPTIONS } from './warnings/descriptions.mjs';
 
-const CATALOGUE = new URL('../lib/core/util/warning-catalogue.ts', import.meta.url);
+const CATALOGUE = new URL('../lib/core/warnings/warning-catalogue.ts', import.meta.url);
 const PAGE = new URL('../docs/reference/warnings.md', import.meta.url);
 const MARKS = { notice: '', unsafe: ' **unsafe**', error: ' **unsafe, strict**' };
 

@@ -41,7 +41,7 @@ export type {
   TickEvent,
   TroubleEvent,
 } from './diagnostics/channel.js';
-export { type Clock, type ClockTimer, systemClock } from './util/clock.js';
+export { type Clock, type ClockTimer, systemClock } from './time/clock.js';
 export type { Quota } from './lease/context.js';
 export { currentLease, currentLeases, detached, findCurrentLease } from './lease/current-lease.js';
 export {

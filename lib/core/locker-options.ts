@@ -1,5 +1,5 @@
 import type { LockBackend } from './contract/backend.js';
-import { type Clock, systemClock } from './util/clock.js';
+import { type Clock, systemClock } from './time/clock.js';
 import { DEFAULT_QUOTA, type Quota } from './lease/context.js';
 import { type ConfiguredDuration, parseDuration } from './contract/duration.js';
 import { LockOptionsError } from './contract/errors.js';

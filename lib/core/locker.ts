@@ -73,8 +73,8 @@ import { RecipeRegistry } from './recipes/recipe-registry.js';
 import type { RefreshCache } from './recipes/refresh/refresh.cache.js';
 import { assertRefreshArguments, prepareRefresh, type RefreshOptions } from './recipes/refresh/refresh.options.js';
 import { Refresher } from './recipes/refresh/refresher.js';
-import { TimerQueue } from './util/timer-queue.js';
-import { systemClock } from './util/clock.js';
+import { TimerQueue } from './time/timer-queue.js';
+import { systemClock } from './time/clock.js';
 import { StrictMode } from './diagnostics/strict-mode.js';
 
 type Work<L, T> = (lease: L) => T | Promise<T>;

@@ -3,7 +3,7 @@ import type { Locker } from '../core/locker.js';
 import { JobRecordRepository } from '../core/recipes/once/job-record.repository.js';
 import { toJobStatus } from '../core/recipes/once/job.status.js';
 import { mapConcurrently } from '../core/util/map-concurrently.js';
-import { withTimeout } from '../core/util/watchdog.js';
+import { withTimeout } from '../core/time/watchdog.js';
 
 /** The minimum time between the starts of two refreshes. */
 const REFRESH_INTERVAL_MS = 10_000;

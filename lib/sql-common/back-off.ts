@@ -1,4 +1,4 @@
-import { exponentialDelay, jittered, sleep } from '../core/util/retry.js';
+import { exponentialDelay, jittered, sleep } from '../core/time/retry.js';
 
 /** The first retries after a conflict only yield to the event loop: most transactions hold a row lock for a few µs. */
 const IMMEDIATE_RETRIES = 8;

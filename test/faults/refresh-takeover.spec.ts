@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { loadBackend } from '../../lib/backends/backend.loader.js';
-import { systemClock } from '../../lib/core/util/clock.js';
+import { systemClock } from '../../lib/core/time/clock.js';
 import { captureWarnings } from '../support/capture-warnings.js';
 import { Lockers } from '../support/cli/lockers.js';
 import { IS_FULL_RUN } from '../support/rounds.js';

@@ -1,6 +1,6 @@
 import { LockBackendError, LockShutdownError } from '../../core/contract/errors.js';
-import { type ClockTimer, systemClock } from '../../core/util/clock.js';
-import { TimerQueue } from '../../core/util/timer-queue.js';
+import { type ClockTimer, systemClock } from '../../core/time/clock.js';
+import { TimerQueue } from '../../core/time/timer-queue.js';
 import type { CompareAndSwapAdapter, ReadResult, StoredRecord, SwapRequest, SwapResult } from './adapter.js';
 import type { CompareAndSwapSettings } from './compare-and-swap.options.js';
 

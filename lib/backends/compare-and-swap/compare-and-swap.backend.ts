@@ -2,7 +2,7 @@ import { ROUND_TRIP, type RoundTripMeter } from '../../core/backend/admission.js
 import type { AcquireRequest, Busy, Hold, LockBackend, StoredHold } from '../../core/contract/backend.js';
 import { deadlineOf } from '../../core/contract/deadline.js';
 import { isLockError } from '../../core/contract/errors.js';
-import { warn } from '../../core/util/warn.js';
+import { warn } from '../../core/warnings/warn.js';
 import type { CompareAndSwapAdapter } from './adapter.js';
 import { CompareAndSwapHold } from './compare-and-swap.hold.js';
 import { CompareAndSwapMarks } from './compare-and-swap.marks.js';

@@ -1,6 +1,6 @@
 import type { Hold, ReleaseRequest, Wish } from '../../core/contract/backend.js';
 import { deadlineOf } from '../../core/contract/deadline.js';
-import { systemClock } from '../../core/util/clock.js';
+import { systemClock } from '../../core/time/clock.js';
 import type { Grant } from './lock.state.js';
 import type { Session } from './session.js';
 

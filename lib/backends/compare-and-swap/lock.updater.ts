@@ -1,4 +1,4 @@
-import { type ClockTimer, systemClock } from '../../core/util/clock.js';
+import { type ClockTimer, systemClock } from '../../core/time/clock.js';
 import { YoungMap } from '../../core/util/young-map.js';
 import { TIMEOUT_SHARES } from '../../core/contract/timeout-shares.js';
 import type { CompareAndSwapSettings } from './compare-and-swap.options.js';

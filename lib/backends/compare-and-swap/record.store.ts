@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { isUnsent } from '../../core/backend/outage-detector.js';
 import { LockBackendError } from '../../core/contract/errors.js';
-import { systemClock } from '../../core/util/clock.js';
-import { exponentialDelay, sleep } from '../../core/util/retry.js';
+import { systemClock } from '../../core/time/clock.js';
+import { exponentialDelay, sleep } from '../../core/time/retry.js';
 import type { AdapterClient } from './adapter.client.js';
 import type { SwapRequest } from './adapter.js';
 import { type KnownRecord, RecordCache } from './record.cache.js';

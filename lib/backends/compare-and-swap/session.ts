@@ -1,7 +1,7 @@
 import type { AcquireRequest } from '../../core/contract/backend.js';
 import { TIMEOUT_SHARES } from '../../core/contract/timeout-shares.js';
-import { type ClockTimer, systemClock } from '../../core/util/clock.js';
-import { sleep } from '../../core/util/retry.js';
+import { type ClockTimer, systemClock } from '../../core/time/clock.js';
+import { sleep } from '../../core/time/retry.js';
 import { AdapterClient } from './adapter.client.js';
 import type { CompareAndSwapAdapter } from './adapter.js';
 import type { CompareAndSwapSettings } from './compare-and-swap.options.js';

@@ -1,5 +1,5 @@
-import { systemClock } from '../../core/util/clock.js';
-import { jittered, sleep } from '../../core/util/retry.js';
+import { systemClock } from '../../core/time/clock.js';
+import { jittered, sleep } from '../../core/time/retry.js';
 import type { Refusal } from './lock.state.js';
 
 /** Watches the waiter's record, like the adapter's `watch`, but never rejects. */

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
-import { systemClock } from '../../core/util/clock.js';
-import { ExpiringMap } from '../../core/util/expiring-map.js';
-import { sleep } from '../../core/util/retry.js';
+import { systemClock } from '../../core/time/clock.js';
+import { ExpiringMap } from '../../core/time/expiring-map.js';
+import { sleep } from '../../core/time/retry.js';
 import { TIMEOUT_SHARES } from '../../core/contract/timeout-shares.js';
 import type { AdapterClient } from './adapter.client.js';
 

@@ -16,10 +16,10 @@ import type {
   Wish,
 } from '../../core/contract/backend.js';
 import { assertKnownOptions } from '../../core/contract/option-checks.js';
-import { type Clock, systemClock } from '../../core/util/clock.js';
+import { type Clock, systemClock } from '../../core/time/clock.js';
 import { deadlineOf } from '../../core/contract/deadline.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
-import { nextPermitAt, permitLimit } from '../../core/util/permits.js';
+import { nextPermitAt, permitLimit } from '../../core/backend/permits.js';
 import { YoungMap } from '../../core/util/young-map.js';
 import { MemoryMarks } from './memory.marks.js';
 

@@ -1,4 +1,4 @@
-import type { Clock } from '../../core/util/clock.js';
+import type { Clock } from '../../core/time/clock.js';
 import { LONG_MARK_LENGTH, type MarkStore, type ReadMark } from '../../core/contract/marks.js';
 
 interface Mark {

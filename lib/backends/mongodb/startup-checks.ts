@@ -1,4 +1,4 @@
-import { warn } from '../../core/util/warn.js';
+import { warn } from '../../core/warnings/warn.js';
 import { createPermanentError, toBackendError, UNSUPPORTED_SERVER } from './mongodb.errors.js';
 import type { LockCollection } from './mongodb.source.js';
 import { isSharded, sayHello } from './server-hello.js';

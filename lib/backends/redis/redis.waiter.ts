@@ -1,6 +1,6 @@
 import type { AcquireRequest, Busy, Hold } from '../../core/contract/backend.js';
 import { deadlineOf } from '../../core/contract/deadline.js';
-import { systemClock } from '../../core/util/clock.js';
+import { systemClock } from '../../core/time/clock.js';
 import type { KeyNames } from './protocol/key-names.js';
 import type { AcquireReply, AcquireArgs, LockOperations, BusyReply } from './protocol/lock.operations.js';
 import { MAX_WAITER_TTL_MS } from './lua/lock.script.js';

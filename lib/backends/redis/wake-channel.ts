@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
-import { startWatchdog } from '../../core/util/watchdog.js';
-import { systemClock } from '../../core/util/clock.js';
+import { startWatchdog } from '../../core/time/watchdog.js';
+import { systemClock } from '../../core/time/clock.js';
 import { COUNTED_SUFFIX } from './lua/queue.script.js';
 import type { RedisClient } from './client/redis.client.js';
 

@@ -1,5 +1,5 @@
-import { type ClockTimer, systemClock } from '../../core/util/clock.js';
-import { jittered, sleep } from '../../core/util/retry.js';
+import { type ClockTimer, systemClock } from '../../core/time/clock.js';
+import { jittered, sleep } from '../../core/time/retry.js';
 import type { Awaitable } from './table/lock-table.js';
 
 const FIRST_SCAN_MS = 30_000;

@@ -1,5 +1,5 @@
 import type { AcquireRequest, Busy, Hold, LockBackend, StoredHold, Wish } from '../../core/contract/backend.js';
-import { systemClock } from '../../core/util/clock.js';
+import { systemClock } from '../../core/time/clock.js';
 import { deadlineOf } from '../../core/contract/deadline.js';
 import { LONG_MARK_LENGTH, type MarkStore } from '../../core/contract/marks.js';
 import { setReadOnlyCheck } from '../../core/backend/read-only-check.js';

@@ -1,8 +1,8 @@
 import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
 import { isLockError, LockBackendError } from '../../core/contract/errors.js';
 import { TIMEOUT_SHARES } from '../../core/contract/timeout-shares.js';
-import { systemClock } from '../../core/util/clock.js';
-import { withTimeout } from '../../core/util/watchdog.js';
+import { systemClock } from '../../core/time/clock.js';
+import { withTimeout } from '../../core/time/watchdog.js';
 import { backOff } from '../../sql-common/back-off.js';
 import { unwrapDriverError } from '../../sql-common/diagnosis.js';
 import { describeDroppedTable } from '../../sql-common/missing-table.js';

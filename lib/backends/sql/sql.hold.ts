@@ -1,5 +1,5 @@
 import type { Hold, ReleaseRequest } from '../../core/contract/backend.js';
-import { systemClock } from '../../core/util/clock.js';
+import { systemClock } from '../../core/time/clock.js';
 import { deadlineOf, renewTimeoutMs } from '../../core/contract/deadline.js';
 import type { Grant, RunOperation, Operation, SentAt } from './table/lock-table.js';
 import type { FairnessDelay } from './waiting/fairness-delay.js';

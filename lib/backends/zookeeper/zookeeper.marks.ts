@@ -1,5 +1,5 @@
 import { LONG_MARK_LENGTH, type MarkStore, type ReadMark } from '../../core/contract/marks.js';
-import { systemClock } from '../../core/util/clock.js';
+import { systemClock } from '../../core/time/clock.js';
 import type { Connection } from './client/connection.js';
 import { ensurePath } from './client/nodes.js';
 import { CODES } from './client/raw-client.js';

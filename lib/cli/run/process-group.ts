@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { quote } from '../../core/util/record-text.js';
-import { exponentialDelay } from '../../core/util/retry.js';
+import { exponentialDelay } from '../../core/time/retry.js';
 import { CliError } from '../errors.js';
 import { EXIT, getSignalExitCode } from '../exit-codes.js';
 import { findOtherGroups } from './session-groups.js';

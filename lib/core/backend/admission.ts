@@ -13,8 +13,8 @@
 import type { LockBackend } from '../contract/backend.js';
 import { OPERATION_TIMEOUT_MS } from '../contract/deadline.js';
 import { isOutage } from '../contract/errors.js';
-import type { Clock } from '../util/clock.js';
-import { sleep } from '../util/retry.js';
+import type { Clock } from '../time/clock.js';
+import { sleep } from '../time/retry.js';
 import type { RequestClock } from './request-clock.js';
 import { RequestLimiter, type WaitOptions } from './request-limiter.js';
 

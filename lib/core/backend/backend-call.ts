@@ -1,4 +1,4 @@
-import type { ClockTimer } from '../util/clock.js';
+import type { ClockTimer } from '../time/clock.js';
 import { isLockError, LockBackendError, type LockError } from '../contract/errors.js';
 import type { RequestClock } from './request-clock.js';
 

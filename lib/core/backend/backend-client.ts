@@ -8,9 +8,9 @@ import {
   type StoredHold,
   type Wish,
 } from '../contract/backend.js';
-import { runWithoutCaller } from '../util/current-caller.js';
+import { runWithoutCaller } from '../async-context/current-caller.js';
 import { OPERATION_TIMEOUT_MS } from '../contract/deadline.js';
-import type { TimerQueue } from '../util/timer-queue.js';
+import type { TimerQueue } from '../time/timer-queue.js';
 import { Admission } from './admission.js';
 import { BackgroundWork } from './background-work.js';
 import type { KeyQueueRequest } from './key-queue-request.js';
@@ -21,7 +21,7 @@ import { isUnsent } from './outage-detector.js';
 import { runReadOnlyCheck } from './read-only-check.js';
 import { RequestClock } from './request-clock.js';
 import { getFindings, type StrictMode } from '../diagnostics/strict-mode.js';
-import { withTimeout } from '../util/watchdog.js';
+import { withTimeout } from '../time/watchdog.js';
 
 interface AcquireHandlers extends CallHandlers<Hold | Busy> {
   /** Called if the request has timed out, and the backend then reports that it had no effect. */

@@ -1,6 +1,6 @@
 import { LockOptionsError } from '../contract/errors.js';
-import { warn } from '../util/warn.js';
-import type { WarningId } from '../util/warning-catalogue.js';
+import { warn } from '../warnings/warn.js';
+import type { WarningId } from '../warnings/warning-catalogue.js';
 import { getFindings } from '../diagnostics/strict-mode.js';
 
 export type OnWarning = (id: WarningId, message: string) => void;

@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import { isLockError, type LockError } from '../contract/errors.js';
-import type { Clock } from '../util/clock.js';
-import { exponentialDelay, sleep } from '../util/retry.js';
+import type { Clock } from '../time/clock.js';
+import { exponentialDelay, sleep } from '../time/retry.js';
 
 const retryDelay = (retry: number): number => exponentialDelay(retry, 50, 5_000);
 

@@ -13,8 +13,8 @@
  */
 
 import { LockBackendError } from '../contract/errors.js';
-import { ResponsiveClock } from '../util/responsive-clock.js';
-import type { TimerQueue } from '../util/timer-queue.js';
+import { ResponsiveClock } from '../time/responsive-clock.js';
+import type { TimerQueue } from '../time/timer-queue.js';
 
 const SILENCE_MS = 500;
 /** Replies are recorded in groups of this length, so that a busy process keeps only a few records. */

@@ -10,9 +10,9 @@
 
 import { LockBackendError } from '../contract/errors.js';
 import { TIMEOUT_SHARES } from '../contract/timeout-shares.js';
-import type { ClockTimer } from '../util/clock.js';
-import { ResponsiveClock } from '../util/responsive-clock.js';
-import type { TimerQueue } from '../util/timer-queue.js';
+import type { ClockTimer } from '../time/clock.js';
+import { ResponsiveClock } from '../time/responsive-clock.js';
+import type { TimerQueue } from '../time/timer-queue.js';
 
 /** The longest block that is ignored, however long the operation timeout is. */
 const MAX_IGNORED_BLOCK_MS = 500;

@@ -1,5 +1,5 @@
 import type { LockBackendError } from '../contract/errors.js';
-import type { Clock } from '../util/clock.js';
+import type { Clock } from '../time/clock.js';
 import { Fifo, type FifoEntry } from '../util/fifo.js';
 
 /** How a request waits for a slot. */

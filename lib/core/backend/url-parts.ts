@@ -1,5 +1,5 @@
 import { LockOptionsError } from '../contract/errors.js';
-import { warn } from '../util/warn.js';
+import { warn } from '../warnings/warn.js';
 
 /* Helpers for parsing backend URLs. The WHATWG `URL` class cannot parse a list of hosts, so some backends split their URLs themselves. */
 

@@ -4,7 +4,7 @@ import { runWithLeases } from '../lease/current-lease.js';
 import type { InternalLease } from '../lease/internal-lease.js';
 import type { Lease } from '../lease/lease.js';
 import { LeaseSet } from '../lease/lease-set.js';
-import { runInRootContext } from '../util/root-context.js';
+import { runInRootContext } from '../async-context/root-context.js';
 import { type Acquirer, isKeyList } from './acquirer.js';
 import type { CallList } from './call-list.js';
 import { createLostError, handleRefusal, releaseAll } from './call-outcome.js';

@@ -9,7 +9,7 @@
  */
 
 import type { LockerContext } from '../lease/context.js';
-import type { ClockTimer } from '../util/clock.js';
+import type { ClockTimer } from '../time/clock.js';
 
 /** Shares of the lease. The time between them is for the backend's reply. */
 const RENEWED_ABOVE = 0.6;

@@ -15,8 +15,8 @@ import { describeCaller } from '../operations/describe-lock.js';
 import type { KeyQueueRegistry } from '../queue/key-queue-registry.js';
 import { forwardAbort } from '../util/forward-abort.js';
 import { quote } from '../util/record-text.js';
-import { sleep } from '../util/retry.js';
-import { warnOnce } from '../util/warn.js';
+import { sleep } from '../time/retry.js';
+import { warnOnce } from '../warnings/warn.js';
 import type { Call } from './call.js';
 
 const DEADLOCK_CHECK_MS = 100;

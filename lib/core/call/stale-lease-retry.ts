@@ -9,7 +9,7 @@
  * allowed, even with `wait: 0`. Further retries are allowed only within the call's `wait` timeout.
  */
 
-import type { Clock } from '../util/clock.js';
+import type { Clock } from '../time/clock.js';
 import { LockLostError } from '../contract/errors.js';
 import type { InternalLease } from '../lease/internal-lease.js';
 import type { Call } from './call.js';

@@ -12,7 +12,7 @@ import { getLeaseScope, listScopes } from '../lease/current-lease.js';
 import type { InternalLease } from '../lease/internal-lease.js';
 import { describeCaller } from '../operations/describe-lock.js';
 import { quote } from '../util/record-text.js';
-import { warn } from '../util/warn.js';
+import { warn } from '../warnings/warn.js';
 
 /** A stack trace costs up to 0.2 ms, so only the first reentrant calls of a method are checked. */
 const CHECKED_CALLS = 100;

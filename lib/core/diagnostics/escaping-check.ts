@@ -8,7 +8,7 @@
 import { MAX_KEY_BYTES } from '../contract/key.js';
 import { KeyFormat } from '../keys/key-format.js';
 import { quote } from '../util/record-text.js';
-import { warnOnce } from '../util/warn.js';
+import { warnOnce } from '../warnings/warn.js';
 
 const MAX_REMEMBERED_KEYS = 1_000;
 

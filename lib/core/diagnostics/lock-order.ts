@@ -1,7 +1,7 @@
 import type { LockMode } from '../contract/backend.js';
 import { CallSite } from './call-site.js';
 import { createLockOrderError } from '../contract/usage-errors.js';
-import { warnOnce } from '../util/warn.js';
+import { warnOnce } from '../warnings/warn.js';
 
 /** The maximum total number of keys in the recorded calls. The oldest calls are evicted first. */
 const MAX_RECORDED_KEYS = 4_000;

@@ -1,6 +1,6 @@
 import { MAX_KEY_BYTES } from '../contract/key.js';
 import { quote } from '../util/record-text.js';
-import { warnOnce } from '../util/warn.js';
+import { warnOnce } from '../warnings/warn.js';
 import { warnAboutUnfilledTemplates } from './unfilled-template.js';
 
 /** `null` must be a whole `:`-separated part, because it also appears in real names, such as `file:/dev/null`. */

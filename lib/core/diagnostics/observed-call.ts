@@ -8,7 +8,7 @@
 
 import { isLockError, type LostReason } from '../contract/errors.js';
 import type { Settings } from '../contract/options.js';
-import type { Clock } from '../util/clock.js';
+import type { Clock } from '../time/clock.js';
 import { type CallEvent, lockChannels, type LockEvent } from './channel.js';
 
 /** Observes the calls of one Locker. */

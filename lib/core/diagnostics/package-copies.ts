@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { quote } from '../util/record-text.js';
 import { ignoreErrors } from '../util/ignore-errors.js';
-import { warn } from '../util/warn.js';
+import { warn } from '../warnings/warn.js';
 
 /** A global list of strings, one for each loaded copy. Other versions read it too, so its form must not change. */
 const COPIES = Symbol.for('nestjs-locked.copies');

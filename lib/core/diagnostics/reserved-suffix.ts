@@ -1,5 +1,5 @@
 import { quote } from '../util/record-text.js';
-import { warnOnce } from '../util/warn.js';
+import { warnOnce } from '../warnings/warn.js';
 
 /** The suffixes that this package appends to a key, and what it then stores under that name. */
 const RESERVED_SUFFIXES = new Map([

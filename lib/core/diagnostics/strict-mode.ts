@@ -4,7 +4,7 @@
 import { inspect } from 'node:util';
 import { LockOptionsError, LockUsageError } from '../contract/errors.js';
 import { assertKnownOptions } from '../contract/option-checks.js';
-import { type WarningId, WARNINGS } from '../util/warning-catalogue.js';
+import { type WarningId, WARNINGS } from '../warnings/warning-catalogue.js';
 
 /** Messages by ID. `pending` is set if checks can still run after `ping()` has returned. */
 type Findings = Map<WarningId, string> & { pending?: Promise<unknown> };

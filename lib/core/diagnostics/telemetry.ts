@@ -1,5 +1,5 @@
 import { lockChannels, type LockEvent, type TickEvent } from './channel.js';
-import type { Clock } from '../util/clock.js';
+import type { Clock } from '../time/clock.js';
 import { isLockError, type LostReason } from '../contract/errors.js';
 import type { Settings } from '../contract/options.js';
 import { type LockerObserver, ObservedCall } from './observed-call.js';

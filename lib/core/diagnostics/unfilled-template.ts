@@ -1,6 +1,6 @@
 import { MAX_KEY_BYTES } from '../contract/key.js';
 import { quote } from '../util/record-text.js';
-import { warnOnce } from '../util/warn.js';
+import { warnOnce } from '../warnings/warn.js';
 
 /** `<id>` or `<dto.id>` as in a key template, or `${id}` in a string that lacks its backticks. */
 const PLACEHOLDER = /<[\p{ID_Continue}$.]+>|\$\{[\p{ID_Continue}$.]+\}/u;

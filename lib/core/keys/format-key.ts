@@ -1,5 +1,5 @@
 import { LockKeyError, LockUsageError } from '../contract/errors.js';
-import { warnOnce } from '../util/warn.js';
+import { warnOnce } from '../warnings/warn.js';
 import { KeyFormat } from './key-format.js';
 import { INVALID_KEY_CHARACTER } from './part.encoder.js';
 import { checkUuidCase, toKeyPart } from './part.validator.js';

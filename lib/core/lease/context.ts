@@ -1,4 +1,4 @@
-import type { TimerQueue } from '../util/timer-queue.js';
+import type { TimerQueue } from '../time/timer-queue.js';
 import type { LockOrderChecker } from '../diagnostics/lock-order.js';
 import type { BackendClient } from '../backend/backend-client.js';
 import type { WaitStrategy } from '../backend/wait-strategy.js';

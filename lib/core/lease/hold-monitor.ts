@@ -1,12 +1,12 @@
 import type { Hold, HoldWatcher } from '../contract/backend.js';
-import type { TimerQueue } from '../util/timer-queue.js';
-import type { ClockTimer } from '../util/clock.js';
+import type { TimerQueue } from '../time/timer-queue.js';
+import type { ClockTimer } from '../time/clock.js';
 import { driftMs, marginMs, renewEveryMs, renewTimeoutMs } from '../contract/deadline.js';
 import type { LostReason } from '../contract/errors.js';
 import { type ConfirmedGrant, hasHalfLeft, getHoldLengthMs } from './grant.js';
 import type { Settings } from '../contract/options.js';
 import type { BackendClient } from '../backend/backend-client.js';
-import { exponentialDelay } from '../util/retry.js';
+import { exponentialDelay } from '../time/retry.js';
 
 /**
  * Renewal times are rounded up to a grid so that a backend can batch them. The step is 1/250 of the lease, and at least

@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import { type Busy, isBusy } from '../contract/backend.js';
-import type { ClockTimer } from '../util/clock.js';
+import type { ClockTimer } from '../time/clock.js';
 import type { LockerContext } from './context.js';
 import {
   type HolderHere,

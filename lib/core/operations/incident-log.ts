@@ -1,9 +1,9 @@
 import type { LostReason } from '../contract/errors.js';
 import type { Caller } from '../lease/caller.js';
 import type { HeldLease } from '../lease/held-lease.js';
-import type { Clock } from '../util/clock.js';
-import { describeOmitted, LogLimiter } from '../util/log-limiter.js';
-import { warn } from '../util/warn.js';
+import type { Clock } from '../time/clock.js';
+import { describeOmitted, LogLimiter } from '../warnings/log-limiter.js';
+import { warn } from '../warnings/warn.js';
 import { describeCaller, formatDuration } from './describe-lock.js';
 import { explainTimeout } from './describe-timeout.js';
 import type { Inspector, Snapshot } from './inspector.js';

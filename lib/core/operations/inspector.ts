@@ -1,7 +1,7 @@
 import type { BackendClient } from '../backend/backend-client.js';
 import type { StoredHold } from '../contract/backend.js';
 import { isLockError } from '../contract/errors.js';
-import type { Clock } from '../util/clock.js';
+import type { Clock } from '../time/clock.js';
 import { mapConcurrently } from '../util/map-concurrently.js';
 import { findBlockingChains } from './blocking-chains.js';
 import { type HeartbeatSlots, READ_CONCURRENCY, type StoredHeartbeat } from './heartbeat/heartbeat-slots.js';

@@ -2,7 +2,7 @@ import type { BackendClient } from '../backend/backend-client.js';
 import { isLockError } from '../contract/errors.js';
 import { parseJobRecord } from '../recipes/once/job-record.js';
 import { toJobStatus } from '../recipes/once/job.status.js';
-import type { Clock, ClockTimer } from '../util/clock.js';
+import type { Clock, ClockTimer } from '../time/clock.js';
 import { mapConcurrently } from '../util/map-concurrently.js';
 import { READ_CONCURRENCY } from './heartbeat/heartbeat-slots.js';
 import { type CatalogueEntry, JobCatalogue } from './job-catalogue.js';

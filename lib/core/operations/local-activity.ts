@@ -3,7 +3,7 @@ import type { Settings } from '../contract/options.js';
 import type { HeldLease } from '../lease/held-lease.js';
 import type { Waiter } from '../lease/waiter-list.js';
 import type { KeyQueue } from '../queue/key-queue.js';
-import type { Clock } from '../util/clock.js';
+import type { Clock } from '../time/clock.js';
 import { numberCalls } from './call-keys.js';
 import type { HeartbeatRecord, ReportedHolder, ReportedWait } from './heartbeat/heartbeat-record.js';
 

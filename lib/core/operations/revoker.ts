@@ -9,8 +9,8 @@
 
 import type { BackendClient } from '../backend/backend-client.js';
 import { LockBackendError, LockUsageError } from '../contract/errors.js';
-import type { Clock } from '../util/clock.js';
-import { sleep } from '../util/retry.js';
+import type { Clock } from '../time/clock.js';
+import { sleep } from '../time/retry.js';
 import {
   getRecordTtlMs,
   HEARTBEAT_INTERVAL_MS,

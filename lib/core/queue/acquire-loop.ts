@@ -12,7 +12,7 @@ import { POLL_MS } from '../backend/wait-strategy.js';
 import type { Settings } from '../contract/options.js';
 import { TIMEOUT_SHARES } from '../contract/timeout-shares.js';
 import type { Waiter, WaiterList } from '../lease/waiter-list.js';
-import { jittered } from '../util/retry.js';
+import { jittered } from '../time/retry.js';
 import { FirstRequest } from './first-request.js';
 
 /** The delay before a retry after a transient backend error. */

@@ -17,8 +17,8 @@ import { LockLostError, LockShutdownError } from '../contract/errors.js';
 import type { HeldLease } from '../lease/held-lease.js';
 import type { Lease } from '../lease/lease.js';
 import { type Candidacy, RetryLoop } from './retry-loop.js';
-import { exponentialDelay } from '../util/retry.js';
-import { warn } from '../util/warn.js';
+import { exponentialDelay } from '../time/retry.js';
+import { warn } from '../warnings/warn.js';
 
 /**
  * The leader's callback. The term lasts until the callback settles, so it should keep running until `lease.signal`

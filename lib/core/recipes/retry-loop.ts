@@ -1,7 +1,7 @@
 import type { LockerContext } from '../lease/context.js';
 import { isLockError } from '../contract/errors.js';
 import type { HeldLease } from '../lease/held-lease.js';
-import { sleep } from '../util/retry.js';
+import { sleep } from '../time/retry.js';
 
 /** Requests a lock, and waits until it is granted, the signal aborts or `waitMs` (default: 24 h) has passed. */
 export type Candidacy = (signal: AbortSignal, waitMs?: number) => Promise<HeldLease>;

@@ -1,4 +1,4 @@
-import { systemClock } from '../../core/util/clock.js';
+import { systemClock } from '../../core/time/clock.js';
 import { ignoreErrors } from '../../core/util/ignore-errors.js';
 import { LockUsageError } from '../../core/contract/errors.js';
 import { toStoreKey } from '../../core/contract/key.js';

@@ -1,6 +1,6 @@
 // The driver `postgres`, behind Drizzle, Kysely or a hand-written client.
 
-import { warn } from '../../core/util/warn.js';
+import { warn } from '../../core/warnings/warn.js';
 import { addInterceptor, type Method } from '../../core/util/intercept.js';
 import type { StatementMonitor } from '../transaction/statements/statement.monitor.js';
 import { hasMethods } from '../transaction/client/transaction-client.js';

@@ -1,6 +1,6 @@
 import type { LeaseSet } from '../../core/lease/lease-set.js';
 import type { Lease } from '../../core/lease/lease.js';
-import { withTimeout } from '../../core/util/watchdog.js';
+import { withTimeout } from '../../core/time/watchdog.js';
 import { buildCompound } from '../check/fence.upsert.js';
 import { type Callback, CallbackRunner } from './callback.runner.js';
 import { type AdaptedClient, queryOutside } from './client/client-adapter.js';

@@ -3,7 +3,7 @@
 import { LockLostError, LockUsageError } from '../../core/contract/errors.js';
 import type { Lease } from '../../core/lease/lease.js';
 import type { LeaseSet } from '../../core/lease/lease-set.js';
-import { warn } from '../../core/util/warn.js';
+import { warn } from '../../core/warnings/warn.js';
 import type { DriverError } from '../../sql-common/diagnosis.js';
 
 /** The codes of sockets, of PostgreSQL, of MySQL and MariaDB, and of the drivers. */

@@ -1,4 +1,4 @@
-import { warn } from '../../core/util/warn.js';
+import { warn } from '../../core/warnings/warn.js';
 import type { LockLabels } from '../labels.js';
 
 const OVERFLOW_LABEL = '(other)';

@@ -8,7 +8,7 @@ import {
 } from '@opentelemetry/api';
 import { assertKnownOptions, parseBoolean } from '../../core/contract/option-checks.js';
 import type { Locker } from '../../core/locker.js';
-import { warn } from '../../core/util/warn.js';
+import { warn } from '../../core/warnings/warn.js';
 import { attach, type LockInstrumentation, toLockerList } from '../attachment.js';
 import type { LockLabels } from '../labels.js';
 import { type LockMetricsOptions, METRICS_OPTION_NAMES, parseMetricsOptions } from '../metrics/metrics.options.js';

@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { warn } from '../../core/util/warn.js';
+import { warn } from '../../core/warnings/warn.js';
 
 /** A `Registry` of `prom-client`, or of its successor `@prometheus-io/client`. */
 export interface PrometheusRegistry {

@@ -5,7 +5,7 @@ import { isLockError, LockNotBoundError, LockOptionsError } from '../../core/con
 import { assertKnownOptions } from '../../core/contract/option-checks.js';
 import { Locker } from '../../core/locker.js';
 import { getProbe } from '../../core/locker-probe.js';
-import { withTimeout } from '../../core/util/watchdog.js';
+import { withTimeout } from '../../core/time/watchdog.js';
 import { describeReplacement, getLocker, LockService } from '../../nest/service/lock.service.js';
 import { BackendStatus } from '../backend-status.js';
 import { toLockLabels } from '../labels.js';

@@ -1,8 +1,8 @@
 import { LockLostError } from '../../core/contract/errors.js';
 import { findCurrentLease } from '../../core/lease/current-lease.js';
 import type { InternalLease } from '../../core/lease/internal-lease.js';
-import { ContextSlot } from '../../core/util/context-slot.js';
-import { runInRootContext } from '../../core/util/root-context.js';
+import { ContextSlot } from '../../core/async-context/context-slot.js';
+import { runInRootContext } from '../../core/async-context/root-context.js';
 import { UnitOfWork } from '../../fencing/transaction/scope/unit-of-work.js';
 import { getBoundLocker, getBoundTransactionRunner } from '../invocation/lock.binding.js';
 import { callLocked } from '../invocation/locked.method.js';

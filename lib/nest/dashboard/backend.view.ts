@@ -6,7 +6,7 @@ import type { BlockingChain, Gap, HolderInfo, KeyScope, RevokeResult } from '../
 import { parseReason } from '../../core/operations/operations.options.js';
 import { parseIfToken, toClaim, toClaimKey } from '../../core/recipes/claims/claim.record.js';
 import { GrantStore } from '../../core/recipes/claims/grant-store.js';
-import { systemClock } from '../../core/util/clock.js';
+import { systemClock } from '../../core/time/clock.js';
 import { ignoreErrors } from '../../core/util/ignore-errors.js';
 import { getLockerOptions } from '../service/locker.registry.js';
 import type {

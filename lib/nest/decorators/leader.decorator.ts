@@ -6,7 +6,7 @@ import type { Lease } from '../../core/lease/lease.js';
 import type { LeadOptions } from '../../core/contract/options.js';
 import { parseBoolean } from '../../core/contract/option-checks.js';
 import { prepareLead } from '../../core/recipes/recipe-options.js';
-import { warnOnce } from '../../core/util/warn.js';
+import { warnOnce } from '../../core/warnings/warn.js';
 import { DEFAULT_BACKEND } from '../metadata/default-backend.js';
 import { injectLockService } from '../invocation/lock.binding.js';
 import { formatMethodName, listPrototypes } from '../metadata/lock.metadata.js';

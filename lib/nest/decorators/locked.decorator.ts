@@ -4,7 +4,7 @@ import { LockKeyError, LockUsageError } from '../../core/contract/errors.js';
 import { returnsObservable, returnsPromise } from '../results/declared-result.js';
 import type { JobOptions, OnUnavailable, UnavailableOption } from '../../core/contract/options.js';
 import { isObject } from '../../core/util/is-object.js';
-import { warn, warnOnce } from '../../core/util/warn.js';
+import { warn, warnOnce } from '../../core/warnings/warn.js';
 import { compileKey, type CompiledKey, type DecoratedMethod } from '../../keys/index.js';
 import { getLockKeyParameters } from './lock-key.decorator.js';
 import { checkBuiltKeys } from '../invocation/key-function.js';

@@ -8,8 +8,8 @@
 
 import { type ArgumentsHost, Logger } from '@nestjs/common';
 import type { LockError } from '../../core/contract/errors.js';
-import { systemClock } from '../../core/util/clock.js';
-import { describeOmitted, LogLimiter } from '../../core/util/log-limiter.js';
+import { systemClock } from '../../core/time/clock.js';
+import { describeOmitted, LogLimiter } from '../../core/warnings/log-limiter.js';
 import { escapeInvisible, quote } from '../../core/util/record-text.js';
 import { getsReply } from '../messages/replies.js';
 import { DisconnectError } from './disconnect.error.js';

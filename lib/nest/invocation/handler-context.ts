@@ -1,6 +1,6 @@
 import type { CallHandler, ExecutionContext, NestInterceptor } from '@nestjs/common';
 import type { Observable } from 'rxjs';
-import { ContextSlot } from '../../core/util/context-slot.js';
+import { ContextSlot } from '../../core/async-context/context-slot.js';
 import { type Delivery, getDelivery } from '../messages/delivery.js';
 import { createDisconnectSignal } from './disconnect-signal.js';
 

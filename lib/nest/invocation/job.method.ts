@@ -1,5 +1,5 @@
 import { LockUsageError } from '../../core/contract/errors.js';
-import { ContextSlot } from '../../core/util/context-slot.js';
+import { ContextSlot } from '../../core/async-context/context-slot.js';
 import type { Locker } from '../../core/locker.js';
 import type { Job } from '../../core/recipes/once/job.js';
 import { ignoreCommittedTick } from '../../core/recipes/once/tick-fence.js';

@@ -1,7 +1,7 @@
 import { LockAbortedError, LockBusyError, LockTimeoutError } from '../../core/contract/errors.js';
 import type { Settings } from '../../core/contract/options.js';
 import type { LockerContext } from '../../core/lease/context.js';
-import type { ClockTimer } from '../../core/util/clock.js';
+import type { ClockTimer } from '../../core/time/clock.js';
 import { forwardAbort } from '../../core/util/forward-abort.js';
 import type { Turn } from '../../fencing/transaction/scope/turns.js';
 

@@ -22,7 +22,7 @@ import type { DiscoveryService } from '@nestjs/core';
 import { lockChannels, type TroubleEvent } from '../../core/diagnostics/channel.js';
 import { getProbe } from '../../core/locker-probe.js';
 import type { Locker } from '../../core/locker.js';
-import { withTimeout } from '../../core/util/watchdog.js';
+import { withTimeout } from '../../core/time/watchdog.js';
 import { getBacklog } from '../messages/backlog.js';
 import { getMessageLog } from '../messages/message.log.js';
 import { MountedTimers } from '../schedule/mounted-timers.js';

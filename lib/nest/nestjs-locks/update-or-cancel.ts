@@ -1,8 +1,8 @@
 import { isOutage, LockBackendError } from '../../core/contract/errors.js';
 import type { MarkStore } from '../../core/contract/marks.js';
 import { type Decision, type Grant, type GrantSnapshot, GrantStore } from '../../core/recipes/claims/grant-store.js';
-import { systemClock } from '../../core/util/clock.js';
-import { exponentialDelay, sleep } from '../../core/util/retry.js';
+import { systemClock } from '../../core/time/clock.js';
+import { exponentialDelay, sleep } from '../../core/time/retry.js';
 
 const FIRST_RETRY_DELAY_MS = 50;
 const MAX_RETRY_DELAY_MS = 2_000;

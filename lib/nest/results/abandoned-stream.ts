@@ -3,7 +3,7 @@
 
 import { Readable } from 'node:stream';
 import { intercept } from '../../core/util/intercept.js';
-import { warnOnce } from '../../core/util/warn.js';
+import { warnOnce } from '../../core/warnings/warn.js';
 import { onResponseEnd, type RawResponse } from './response-end.js';
 
 type Response = RawResponse & NodeJS.WritableStream;

@@ -1,5 +1,5 @@
 import type { Schedule } from '../../core/recipes/once/schedule.js';
-import { type ClockTimer, systemClock } from '../../core/util/clock.js';
+import { type ClockTimer, systemClock } from '../../core/time/clock.js';
 
 /** A timer measures monotonic time. Waking up regularly keeps it in step with a wall clock that is adjusted. */
 const MAX_SLEEP_MS = 60_000;

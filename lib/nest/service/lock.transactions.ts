@@ -5,7 +5,7 @@ import { LockOptionsError, LockUsageError } from '../../core/contract/errors.js'
 import { parseBoolean } from '../../core/contract/option-checks.js';
 import { getTick } from '../../core/recipes/once/current-tick.js';
 import { ignoreErrors } from '../../core/util/ignore-errors.js';
-import { withTimeout } from '../../core/util/watchdog.js';
+import { withTimeout } from '../../core/time/watchdog.js';
 import { adaptClient } from '../../fencing/clients/adapt-client.js';
 import { joinsTransactionsOf } from '../../fencing/clients/join-transactions.js';
 import { findInjectedManager } from '../../fencing/clients/mikro-orm/mikro-orm.injected.js';

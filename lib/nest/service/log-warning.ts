@@ -1,6 +1,6 @@
 import { Logger } from '@nestjs/common';
-import { warn } from '../../core/util/warn.js';
-import type { WarningId } from '../../core/util/warning-catalogue.js';
+import { warn } from '../../core/warnings/warn.js';
+import type { WarningId } from '../../core/warnings/warning-catalogue.js';
 
 /** Writes to the NestJS logger. An unsafe message has an ID, and is also a process warning, so that a test can find it. */
 export function logWarning(message: string, id?: WarningId): void {

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type AcquireRequest, type Busy, type Hold, isBusy, type LockBackend } from '../../core/contract/backend.js';
 import { LockBackendError } from '../../core/contract/errors.js';
-import { withTimeout } from '../../core/util/watchdog.js';
+import { withTimeout } from '../../core/time/watchdog.js';
 import type { BackendFixture } from './backend-fixture.js';
 import { DelayMonitor } from './delay-monitor.js';
 

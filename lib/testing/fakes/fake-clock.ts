@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import type { Clock, ClockTimer } from '../../core/util/clock.js';
+import type { Clock, ClockTimer } from '../../core/time/clock.js';
 
 interface Timer {
   readonly at: number;

@@ -1,5 +1,5 @@
 import { jest } from '@jest/globals';
-import { type ClockTimer, systemClock } from '../../../lib/core/util/clock.js';
+import { type ClockTimer, systemClock } from '../../../lib/core/time/clock.js';
 
 interface Timer {
   readonly at: number;

@@ -1,5 +1,5 @@
 import { isBusy } from '../../../lib/core/contract/backend.js';
-import type { Clock } from '../../../lib/core/util/clock.js';
+import type { Clock } from '../../../lib/core/time/clock.js';
 import { OPERATION_TIMEOUT_MS } from '../../../lib/core/index.js';
 import type { Call } from '../../unit/core/support/faulty-backend.js';
 import type { CallObserver } from './network.js';

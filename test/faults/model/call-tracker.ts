@@ -1,4 +1,4 @@
-import type { Clock } from '../../../lib/core/util/clock.js';
+import type { Clock } from '../../../lib/core/time/clock.js';
 import { isLockError, OPERATION_TIMEOUT_MS } from '../../../lib/core/index.js';
 import type { CallOptions } from './commands.js';
 import type { ModelClient } from './model-runner.js';

@@ -1,4 +1,4 @@
-import type { Clock } from '../../../lib/core/util/clock.js';
+import type { Clock } from '../../../lib/core/time/clock.js';
 import { isLockError, type Lease, LockLostError, type LostReason } from '../../../lib/core/index.js';
 import type { Grant } from '../../unit/core/support/faulty-backend.js';
 import type { CallOptions } from './commands.js';

@@ -1,4 +1,4 @@
-import type { Clock } from '../../../lib/core/util/clock.js';
+import type { Clock } from '../../../lib/core/time/clock.js';
 import { LockBackendError, OPERATION_TIMEOUT_MS } from '../../../lib/core/index.js';
 import { type Call, type Fault, never, type Operation, pause } from '../../unit/core/support/faulty-backend.js';
 import type { CommandOf, FaultEffect } from './commands.js';

@@ -1,4 +1,4 @@
-import type { Clock, ClockTimer } from '../../../lib/core/util/clock.js';
+import type { Clock, ClockTimer } from '../../../lib/core/time/clock.js';
 
 interface Timer {
   /** The due time, by the process's monotonic clock. */

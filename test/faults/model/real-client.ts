@@ -1,5 +1,5 @@
 import type { LockBackend } from '../../../lib/core/contract/backend.js';
-import { systemClock } from '../../../lib/core/util/clock.js';
+import { systemClock } from '../../../lib/core/time/clock.js';
 import { Locker } from '../../../lib/core/index.js';
 import { latency } from '../../support/proxy/toxics.js';
 import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';

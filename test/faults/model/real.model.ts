@@ -1,5 +1,5 @@
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
-import { systemClock } from '../../../lib/core/util/clock.js';
+import { systemClock } from '../../../lib/core/time/clock.js';
 import type { LockBackend } from '../../../lib/core/index.js';
 import { Locker } from '../../../lib/core/index.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';

@@ -1,4 +1,4 @@
-import type { Clock } from '../../../lib/core/util/clock.js';
+import type { Clock } from '../../../lib/core/time/clock.js';
 
 /** The result of a run: the violated invariants, and how often each outcome occurred. */
 export class RunReport {

@@ -4,7 +4,7 @@
  * One event runs at a time, together with all the microtasks that follow from it. Processes share no promises, so that
  * code belongs to one process, and `systemClock` shows the clocks of that process.
  */
-import { type Clock, type ClockTimer, systemClock } from '../../../lib/core/util/clock.js';
+import { type Clock, type ClockTimer, systemClock } from '../../../lib/core/time/clock.js';
 import { Heap, type HeapEntry } from '../../../lib/core/util/heap.js';
 import { createSeededRandom } from '../../support/random.js';
 

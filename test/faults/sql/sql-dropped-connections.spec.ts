@@ -4,7 +4,7 @@ import { jest } from '@jest/globals';
 import { typeorm } from '../../../lib/backends/typeorm/index.js';
 import { getDriverTimeoutMs } from '../../../lib/backends/sql/pool/server.js';
 import { Locker, type LockerOptions } from '../../../lib/core/index.js';
-import { systemClock } from '../../../lib/core/util/clock.js';
+import { systemClock } from '../../../lib/core/time/clock.js';
 import { type Engine, SqlFixture } from '../../support/fixtures/sql.fixture.js';
 import type { Toxic } from '../../support/proxy/toxic.js';
 import { pollUntil } from '../../support/timing/poll-until.js';

@@ -3,7 +3,7 @@ import KeyvRedis from '@keyv/redis';
 import { Keyv } from 'keyv';
 import { redis } from '../../../lib/backends/redis/index.js';
 import { lockChannels, Locker } from '../../../lib/core/index.js';
-import { systemClock } from '../../../lib/core/util/clock.js';
+import { systemClock } from '../../../lib/core/time/clock.js';
 import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { subscribeTo } from '../../support/subscribe-to.js';
 

@@ -7,7 +7,7 @@ import { map, type Observable } from 'rxjs';
 import { currentLease, detached, findCurrentLease, Locked, LockService, memory } from 'nestjs-locked';
 import { provideFakeLocks } from 'nestjs-locked/testing';
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
-import { systemClock } from '../../../lib/core/util/clock.js';
+import { systemClock } from '../../../lib/core/time/clock.js';
 import { delayReply, FaultyBackend } from '../../unit/core/support/faulty-backend.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
 import { Gate } from './gate.js';

@@ -2,9 +2,9 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { compileFunction, runInThisContext } from 'node:vm';
 import ts from 'typescript';
-import { warn } from '../../../lib/core/util/warn.js';
+import { warn } from '../../../lib/core/warnings/warn.js';
 import { logWarning } from '../../../lib/nest/service/log-warning.js';
-import { WARNINGS } from '../../../lib/core/util/warning-catalogue.js';
+import { WARNINGS } from '../../../lib/core/warnings/warning-catalogue.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
 import { readPages } from './snippet.js';
 

@@ -2,7 +2,7 @@ import { stat } from 'node:fs';
 import { setImmediate, setTimeout as pause } from 'node:timers/promises';
 import { jest } from '@jest/globals';
 import { type Clock, Locker, systemClock } from '../../../lib/core/index.js';
-import { startWatchdog } from '../../../lib/core/util/watchdog.js';
+import { startWatchdog } from '../../../lib/core/time/watchdog.js';
 import { blockEventLoop } from '../../support/timing/block-event-loop.js';
 import { FaultyBackend } from './support/faulty-backend.js';
 import { gate, listenForWarnings, Fixture } from './support/fixture.js';

@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { setImmediate } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { ContextSlot } from '../../../lib/core/util/context-slot.js';
+import { ContextSlot } from '../../../lib/core/async-context/context-slot.js';
 
 const [first, second] = [new ContextSlot<unknown>(), new ContextSlot<unknown>()];
 const read = (): unknown[] => [first.getStore(), second.getStore()];

@@ -1,5 +1,5 @@
 import { Locker } from '../../../lib/core/index.js';
-import type { Clock } from '../../../lib/core/util/clock.js';
+import type { Clock } from '../../../lib/core/time/clock.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
 import { FakeCache } from './support/fake-cache.js';
 import { FaultyBackend, pause } from './support/faulty-backend.js';

@@ -1,5 +1,5 @@
-import { systemClock } from '../../../lib/core/util/clock.js';
-import { TimerQueue } from '../../../lib/core/util/timer-queue.js';
+import { systemClock } from '../../../lib/core/time/clock.js';
+import { TimerQueue } from '../../../lib/core/time/timer-queue.js';
 import type { Clock, ClockTimer } from '../../../lib/core/index.js';
 import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
 

@@ -1,4 +1,4 @@
-import { withTimeout } from '../../../lib/core/util/watchdog.js';
+import { withTimeout } from '../../../lib/core/time/watchdog.js';
 
 const never = new Promise<never>(() => undefined);
 const countTimers = (): number => process.getActiveResourcesInfo().filter((type) => type === 'Timeout').length;

@@ -1,6 +1,6 @@
 import type { ClusterOptions, RedisOptions } from 'ioredis';
 import { TIMEOUT_SHARES } from '../../../core/contract/timeout-shares.js';
-import { exponentialDelay } from '../../../core/util/retry.js';
+import { exponentialDelay } from '../../../core/time/retry.js';
 
 /**
  * ioredis options for the connections that the backend opens. While the server is unavailable, commands fail instead of

@@ -1,7 +1,7 @@
 import type { OnWarning } from '../../../core/backend/backend-warnings.js';
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { TIMEOUT_SHARES } from '../../../core/contract/timeout-shares.js';
-import { withTimeout } from '../../../core/util/watchdog.js';
+import { withTimeout } from '../../../core/time/watchdog.js';
 import { FailoverGate, usesSentinel } from '../sentinel/failover.gate.js';
 import { ReadyClient } from './ready.client.js';
 import type { RedisClient } from './redis.client.js';

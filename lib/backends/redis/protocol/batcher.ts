@@ -1,5 +1,5 @@
-import { TimerQueue } from '../../../core/util/timer-queue.js';
-import { systemClock } from '../../../core/util/clock.js';
+import { TimerQueue } from '../../../core/time/timer-queue.js';
+import { systemClock } from '../../../core/time/clock.js';
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { TIMEOUT_SHARES } from '../../../core/contract/timeout-shares.js';
 import { Fifo, type FifoEntry } from '../../../core/util/fifo.js';

@@ -1,6 +1,6 @@
-import { systemClock } from '../../../core/util/clock.js';
-import { jittered, sleep } from '../../../core/util/retry.js';
-import { ExpiringMap } from '../../../core/util/expiring-map.js';
+import { systemClock } from '../../../core/time/clock.js';
+import { jittered, sleep } from '../../../core/time/retry.js';
+import { ExpiringMap } from '../../../core/time/expiring-map.js';
 
 /** How long a process may keep reacquiring a key before it pauses to give polling processes a chance. */
 const MAX_STREAK_MS = 25;

@@ -1,7 +1,7 @@
 import { type AcquireRequest, type Busy, isBusy } from '../../../core/contract/backend.js';
 import { deadlineOf, driftMs } from '../../../core/contract/deadline.js';
 import { LockBackendError } from '../../../core/contract/errors.js';
-import { systemClock } from '../../../core/util/clock.js';
+import { systemClock } from '../../../core/time/clock.js';
 import type { TokenBlock } from '../protocol/lock-value.js';
 import { NodeGrant } from './node-grant.js';
 import { QuorumHold } from './quorum.hold.js';

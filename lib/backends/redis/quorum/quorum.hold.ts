@@ -1,6 +1,6 @@
 import type { Hold, ReleaseRequest } from '../../../core/contract/backend.js';
 import { deadlineOf } from '../../../core/contract/deadline.js';
-import { systemClock } from '../../../core/util/clock.js';
+import { systemClock } from '../../../core/time/clock.js';
 import type { TokenBlock } from '../protocol/lock-value.js';
 import type { NodeGrant } from './node-grant.js';
 import type { Quorum } from './quorum.js';

@@ -1,6 +1,6 @@
 import type { Busy } from '../../../core/contract/backend.js';
 import { TIMEOUT_SHARES } from '../../../core/contract/timeout-shares.js';
-import { systemClock } from '../../../core/util/clock.js';
+import { systemClock } from '../../../core/time/clock.js';
 import type { AcquireReply } from '../protocol/lock.operations.js';
 import { hasAnswer, hasFailure, collectVotes, type Vote } from './votes.js';
 import { createNoQuorumError } from './quorum.errors.js';

@@ -1,5 +1,5 @@
-import { startWatchdog } from '../../../core/util/watchdog.js';
-import { systemClock } from '../../../core/util/clock.js';
+import { startWatchdog } from '../../../core/time/watchdog.js';
+import { systemClock } from '../../../core/time/clock.js';
 
 /** The result of the request to one server, or `undefined` while the request is pending. */
 export type Vote<T> = { readonly answer: T } | { readonly failure: unknown } | undefined;

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Redis } from 'ioredis';
 import type { OnWarning } from '../../../core/backend/backend-warnings.js';
-import { systemClock } from '../../../core/util/clock.js';
+import { systemClock } from '../../../core/time/clock.js';
 import type { SendGate } from '../client/ready.client.js';
 import type { RedisClient } from '../client/redis.client.js';
 import { type FailoverState, FailoverTracker } from './failover.tracker.js';

@@ -1,4 +1,4 @@
-import type { Clock, ClockTimer } from '../../../core/util/clock.js';
+import type { Clock, ClockTimer } from '../../../core/time/clock.js';
 import type { Announcement } from './announcement.js';
 import { isSameAddress, type ServerAddress } from './server.address.js';
 

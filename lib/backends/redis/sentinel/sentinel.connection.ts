@@ -1,5 +1,5 @@
 import type { Redis, RedisOptions } from 'ioredis';
-import { startWatchdog } from '../../../core/util/watchdog.js';
+import { startWatchdog } from '../../../core/time/watchdog.js';
 import { applyWorkarounds } from '../client/ioredis.workarounds.js';
 import { isErrorReply } from '../client/redis.errors.js';
 import type { ServerAddress } from './server.address.js';

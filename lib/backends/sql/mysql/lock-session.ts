@@ -1,4 +1,4 @@
-import { systemClock } from '../../../core/util/clock.js';
+import { systemClock } from '../../../core/time/clock.js';
 import type { MysqlPool, MysqlQuery, PinnedConnection } from './mysql.pool.js';
 import { MysqlRunner } from './mysql.runner.js';
 import { BLOCK_MS, type SessionLockStatements, toSessionLockName } from './session-lock.statements.js';

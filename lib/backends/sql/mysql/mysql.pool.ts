@@ -1,5 +1,5 @@
-import { systemClock } from '../../../core/util/clock.js';
-import { startWatchdog } from '../../../core/util/watchdog.js';
+import { systemClock } from '../../../core/time/clock.js';
+import { startWatchdog } from '../../../core/time/watchdog.js';
 import type { SentAt } from '../table/lock-table.js';
 import {
   type AbandonedSessions,

@@ -1,5 +1,5 @@
-import { systemClock } from '../../../core/util/clock.js';
-import { ExpiringMap } from '../../../core/util/expiring-map.js';
+import { systemClock } from '../../../core/time/clock.js';
+import { ExpiringMap } from '../../../core/time/expiring-map.js';
 import { ContendedKeys } from '../pool/contended-keys.js';
 import { markAsPartlyApplied } from '../pool/known-outcomes.js';
 import { ENTRY_END, MARKER_GRACE_MS } from '../table/lock-row.js';

@@ -6,8 +6,8 @@
  * takes that entry and removes the marker, and the next oldest then writes its own. The marker only affects the order.
  */
 
-import { systemClock } from '../../../core/util/clock.js';
-import { ExpiringMap } from '../../../core/util/expiring-map.js';
+import { systemClock } from '../../../core/time/clock.js';
+import { ExpiringMap } from '../../../core/time/expiring-map.js';
 import { MARKER_GRACE_MS } from '../table/lock-row.js';
 import { MAX_LENGTH_IF_RESERVED, MAX_LENGTH_TO_JOIN } from './owner-column.js';
 

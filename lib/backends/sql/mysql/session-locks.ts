@@ -13,7 +13,7 @@
  * - A connection returns to the pool only without session locks.
  */
 
-import { type ClockTimer, systemClock } from '../../../core/util/clock.js';
+import { type ClockTimer, systemClock } from '../../../core/time/clock.js';
 import { diagnoseMysql } from '../../../sql-common/mysql.diagnosis.js';
 import type { ConnectionScheduler } from '../pool/connection-scheduler.js';
 import type { Listener, WakeCallback } from '../table/lock-table.js';

@@ -16,7 +16,7 @@
  * sessions, and a retry would then confirm a write that a failover can lose.
  */
 
-import { systemClock } from '../../../core/util/clock.js';
+import { systemClock } from '../../../core/time/clock.js';
 import { ServerStalledError } from '../../../sql-common/diagnosis.js';
 import { markAsUnsent } from './known-outcomes.js';
 

@@ -1,5 +1,5 @@
 import { isLockError, LockBackendError } from '../../../core/contract/errors.js';
-import { sleep } from '../../../core/util/retry.js';
+import { sleep } from '../../../core/time/retry.js';
 import { ServerStalledError, unwrapDriverError } from '../../../sql-common/diagnosis.js';
 import type { SentAt } from '../table/lock-table.js';
 import { Batcher, type BatchStatement } from './batcher.js';

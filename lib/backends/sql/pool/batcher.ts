@@ -1,5 +1,5 @@
-import { systemClock } from '../../../core/util/clock.js';
-import { exponentialDelay } from '../../../core/util/retry.js';
+import { systemClock } from '../../../core/time/clock.js';
+import { exponentialDelay } from '../../../core/time/retry.js';
 import { ServerStalledError } from '../../../sql-common/diagnosis.js';
 import type { Priority, ConnectionScheduler } from './connection-scheduler.js';
 import { getKnownOutcome } from './known-outcomes.js';

@@ -1,4 +1,4 @@
-import { systemClock } from '../../../core/util/clock.js';
+import { systemClock } from '../../../core/time/clock.js';
 
 /** A connection that was unused for longer than this may have been dropped without notice. */
 const IDLE_MS = 5_000;

@@ -1,4 +1,4 @@
-import { systemClock } from '../../../core/util/clock.js';
+import { systemClock } from '../../../core/time/clock.js';
 import { LockBackendError } from '../../../core/contract/errors.js';
 import { Fifo, type FifoEntry } from '../../../core/util/fifo.js';
 

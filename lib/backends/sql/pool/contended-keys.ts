@@ -1,5 +1,5 @@
-import { systemClock } from '../../../core/util/clock.js';
-import { ExpiringMap } from '../../../core/util/expiring-map.js';
+import { systemClock } from '../../../core/time/clock.js';
+import { ExpiringMap } from '../../../core/time/expiring-map.js';
 
 /** A contended key will probably be contended again within this time. */
 const TTL_MS = 1_000;

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { withTimeout } from '../../../core/util/watchdog.js';
+import { withTimeout } from '../../../core/time/watchdog.js';
 import { ServerStalledError } from '../../../sql-common/diagnosis.js';
 import { diagnosePostgres, QUERY_TIMEOUT_ERROR } from '../../../sql-common/postgres.diagnosis.js';
 import {

@@ -1,5 +1,5 @@
-import { systemClock } from '../../../core/util/clock.js';
-import { ExpiringMap } from '../../../core/util/expiring-map.js';
+import { systemClock } from '../../../core/time/clock.js';
+import { ExpiringMap } from '../../../core/time/expiring-map.js';
 import { PROVISIONAL_GRANT_MS } from '../table/lock-row.js';
 import type { Listener, RowStatus, WakeCallback } from '../table/lock-table.js';
 import { JOINED_ROW_TTL_MS } from '../table/queue.js';

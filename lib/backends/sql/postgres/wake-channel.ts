@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
-import { type ClockTimer, systemClock } from '../../../core/util/clock.js';
-import { exponentialDelay, jittered } from '../../../core/util/retry.js';
-import { startWatchdog } from '../../../core/util/watchdog.js';
+import { type ClockTimer, systemClock } from '../../../core/time/clock.js';
+import { exponentialDelay, jittered } from '../../../core/time/retry.js';
+import { startWatchdog } from '../../../core/time/watchdog.js';
 import type { Listener } from '../table/lock-table.js';
 import { WakeRegistry } from '../waiting/wake-registry.js';
 import type { PgClient } from './postgres.pool.js';

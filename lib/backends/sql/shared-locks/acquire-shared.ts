@@ -20,7 +20,7 @@
 
 import type { AcquireRequest, Busy, Hold } from '../../../core/contract/backend.js';
 import { TIMEOUT_SHARES } from '../../../core/contract/timeout-shares.js';
-import { systemClock } from '../../../core/util/clock.js';
+import { systemClock } from '../../../core/time/clock.js';
 import { RowChangedError } from '../../../sql-common/diagnosis.js';
 import { isGrant, type LockTable, type RunOperation } from '../table/lock-table.js';
 import type { FairnessDelay } from '../waiting/fairness-delay.js';

@@ -1,6 +1,6 @@
 import type { StoredHold } from '../../../core/contract/backend.js';
-import { systemClock } from '../../../core/util/clock.js';
-import { permitLimit, nextPermitAt, type SharedHolder } from '../../../core/util/permits.js';
+import { systemClock } from '../../../core/time/clock.js';
+import { permitLimit, nextPermitAt, type SharedHolder } from '../../../core/backend/permits.js';
 import type { HolderColumns, RowSnapshot } from '../table/lock-table.js';
 import { SHARED_PREFIX } from '../table/lock-row.js';
 

@@ -1,5 +1,5 @@
-import { systemClock } from '../../../core/util/clock.js';
-import { sleep } from '../../../core/util/retry.js';
+import { systemClock } from '../../../core/time/clock.js';
+import { sleep } from '../../../core/time/retry.js';
 import { RowChangedError } from '../../../sql-common/diagnosis.js';
 import type { Priority } from '../pool/connection-scheduler.js';
 import type { LockTable, RowSnapshot } from '../table/lock-table.js';

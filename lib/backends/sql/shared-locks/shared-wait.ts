@@ -1,4 +1,4 @@
-import { systemClock } from '../../../core/util/clock.js';
+import { systemClock } from '../../../core/time/clock.js';
 import { STALE_WRITER_MARKER_MS, MAX_PERMIT_MARKER_MS } from '../table/lock-row.js';
 import type { RunOperation, RowSnapshot, WaitMarker } from '../table/lock-table.js';
 import type { WaitStrategy } from '../waiting/wait-until-free.js';

@@ -1,4 +1,4 @@
-import { systemClock } from '../../../core/util/clock.js';
+import { systemClock } from '../../../core/time/clock.js';
 import type {
   Grant,
   HolderColumns,

@@ -1,6 +1,6 @@
 import { type FSWatcher, constants, closeSync, mkdirSync, openSync, watch, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { type ClockTimer, systemClock } from '../../../core/util/clock.js';
+import { type ClockTimer, systemClock } from '../../../core/time/clock.js';
 import type { Listener } from '../table/lock-table.js';
 import { keyHash, WakeRegistry } from '../waiting/wake-registry.js';
 

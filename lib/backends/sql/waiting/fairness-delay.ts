@@ -1,8 +1,8 @@
-import { systemClock } from '../../../core/util/clock.js';
+import { systemClock } from '../../../core/time/clock.js';
 import type { Awaitable, RowStatus } from '../table/lock-table.js';
-import { jittered, sleep } from '../../../core/util/retry.js';
+import { jittered, sleep } from '../../../core/time/retry.js';
 import { basePollIntervalMs } from './poll-schedule.js';
-import { ExpiringMap } from '../../../core/util/expiring-map.js';
+import { ExpiringMap } from '../../../core/time/expiring-map.js';
 
 /** The fixed part of the delay. */
 const BASE_DELAY_MS = 5;

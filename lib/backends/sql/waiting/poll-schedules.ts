@@ -1,5 +1,5 @@
-import { systemClock } from '../../../core/util/clock.js';
-import { ExpiringMap } from '../../../core/util/expiring-map.js';
+import { systemClock } from '../../../core/time/clock.js';
+import { ExpiringMap } from '../../../core/time/expiring-map.js';
 import { PollSchedule } from './poll-schedule.js';
 
 /** Long enough for the attempt that lies between two parts of a wait. */

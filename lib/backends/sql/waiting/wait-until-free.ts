@@ -1,5 +1,5 @@
-import { systemClock } from '../../../core/util/clock.js';
-import { jittered, sleep } from '../../../core/util/retry.js';
+import { systemClock } from '../../../core/time/clock.js';
+import { jittered, sleep } from '../../../core/time/retry.js';
 import type { LockTable, RunOperation, RowStatus, WaitMarker } from '../table/lock-table.js';
 import { type PollSchedule, MARKER_TTL_MS } from './poll-schedule.js';
 

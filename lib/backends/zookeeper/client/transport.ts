@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
-import { withTimeout } from '../../../core/util/watchdog.js';
-import { systemClock } from '../../../core/util/clock.js';
+import { withTimeout } from '../../../core/time/watchdog.js';
+import { systemClock } from '../../../core/time/clock.js';
 import { addInterceptor } from '../../../core/util/intercept.js';
 import { FrameDecoder } from './frame-decoder.js';
 import {

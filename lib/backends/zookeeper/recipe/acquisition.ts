@@ -1,5 +1,5 @@
 import type { AcquireRequest, Busy, Hold } from '../../../core/contract/backend.js';
-import { systemClock } from '../../../core/util/clock.js';
+import { systemClock } from '../../../core/time/clock.js';
 import type { Connection, CreatedNode } from '../client/connection.js';
 import { belongsToOwner } from './lock-node.js';
 import type { LockParent } from './parent.js';

@@ -1,4 +1,4 @@
-import { exponentialDelay, sleep } from '../../../core/util/retry.js';
+import { exponentialDelay, sleep } from '../../../core/time/retry.js';
 import { isConnectionLoss, isKeeperError } from '../client/keeper-error.js';
 import type { Session } from '../session/session.js';
 import { toLockError } from '../client/zookeeper.errors.js';

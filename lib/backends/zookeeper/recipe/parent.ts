@@ -1,5 +1,5 @@
 import type { Wish } from '../../../core/contract/backend.js';
-import { sleep } from '../../../core/util/retry.js';
+import { sleep } from '../../../core/time/retry.js';
 import type { Connection, CreatedNode } from '../client/connection.js';
 import { belongsToOwner, type NodeNames } from './lock-node.js';
 import { ensurePath, ignoreNodeExists } from '../client/nodes.js';

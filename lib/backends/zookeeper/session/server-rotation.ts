@@ -1,4 +1,4 @@
-import { exponentialDelay } from '../../../core/util/retry.js';
+import { exponentialDelay } from '../../../core/time/retry.js';
 import type { Server } from '../client/raw-client.js';
 
 const MIN_DELAY_MS = 20;

@@ -1,8 +1,8 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
-import { sleep } from '../../../core/util/retry.js';
-import { systemClock } from '../../../core/util/clock.js';
-import { startWatchdog } from '../../../core/util/watchdog.js';
+import { sleep } from '../../../core/time/retry.js';
+import { systemClock } from '../../../core/time/clock.js';
+import { startWatchdog } from '../../../core/time/watchdog.js';
 import { Connection } from '../client/connection.js';
 import { CODES, type SessionIdentity } from '../client/raw-client.js';
 import { isKeeperError, KeeperError } from '../client/keeper-error.js';

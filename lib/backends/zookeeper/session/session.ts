@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events';
-import { sleep } from '../../../core/util/retry.js';
-import { systemClock } from '../../../core/util/clock.js';
+import { sleep } from '../../../core/time/retry.js';
+import { systemClock } from '../../../core/time/clock.js';
 import { Connection, type ConnectionSettings, type FoundNode } from '../client/connection.js';
 import { Heartbeat } from './heartbeat.js';
 import { SessionDeadline } from './session-deadline.js';

@@ -7,7 +7,7 @@
  */
 
 import { LockBackendError } from '../../contract/errors.js';
-import type { Clock } from '../../util/clock.js';
+import type { Clock } from '../../time/clock.js';
 import { toAsciiJson } from '../../util/record-text.js';
 import { getRecordTtlMs, type HeartbeatRecord } from './heartbeat-record.js';
 import type { HeartbeatSlots } from './heartbeat-slots.js';

@@ -1,6 +1,6 @@
 import type { StoredHold } from '../../contract/backend.js';
 import { quote } from '../../util/record-text.js';
-import { warn } from '../../util/warn.js';
+import { warn } from '../../warnings/warn.js';
 
 const MAX_REMEMBERED_KEYS = 1_000;
 

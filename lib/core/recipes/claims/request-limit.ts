@@ -1,7 +1,7 @@
 import type { BackendClient } from '../../backend/backend-client.js';
 import { RequestLimiter } from '../../backend/request-limiter.js';
 import { LockBackendError } from '../../contract/errors.js';
-import type { Clock } from '../../util/clock.js';
+import type { Clock } from '../../time/clock.js';
 
 const MAX_RUNNING = 32;
 

@@ -3,7 +3,7 @@
 import type { RequestLimiter } from '../../backend/request-limiter.js';
 import { LockLostError } from '../../contract/errors.js';
 import type { HeldLease } from '../../lease/held-lease.js';
-import { warnOnce } from '../../util/warn.js';
+import { warnOnce } from '../../warnings/warn.js';
 import type { CallbackResult } from './job-callback.js';
 import { type JobRecord, serializeJobRecord } from './job-record.js';
 import type { JobRuntime } from './job-runtime.js';

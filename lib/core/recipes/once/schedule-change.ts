@@ -11,7 +11,7 @@
  */
 
 import { detached } from '../../lease/current-lease.js';
-import { sleep } from '../../util/retry.js';
+import { sleep } from '../../time/retry.js';
 import { hasUnsettledRun, type JobRecord } from './job-record.js';
 import type { JobRecordSnapshot } from './job-record.repository.js';
 import { type JobRuntime, retryThrottled } from './job-runtime.js';

@@ -1,4 +1,4 @@
-import type { Clock, ClockTimer } from '../../util/clock.js';
+import type { Clock, ClockTimer } from '../../time/clock.js';
 
 /**
  * Measures how long the event loop is blocked, with a timer that should fire every `intervalMs`. The result can be too

@@ -20,7 +20,7 @@ import { randomUUID } from 'node:crypto';
 import type { TickEvent } from '../../diagnostics/channel.js';
 import { detached } from '../../lease/current-lease.js';
 import type { HeldLease } from '../../lease/held-lease.js';
-import { warn } from '../../util/warn.js';
+import { warn } from '../../warnings/warn.js';
 import { runJobCallback } from './job-callback.js';
 import { hasUnsettledRun, type JobRecord } from './job-record.js';
 import type { JobRecordSnapshot } from './job-record.repository.js';

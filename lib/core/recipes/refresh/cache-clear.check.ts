@@ -1,5 +1,5 @@
 import { getNodeRedisAddress, usesRedisDatabase } from '../../backend/redis-address.js';
-import { warn } from '../../util/warn.js';
+import { warn } from '../../warnings/warn.js';
 import { findStores } from './cache.stores.js';
 import type { LockerContext } from '../../lease/context.js';
 

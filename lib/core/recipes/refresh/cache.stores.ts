@@ -4,7 +4,7 @@
  * so they are recognised by their public properties.
  */
 
-import { ContextSlot } from '../../util/context-slot.js';
+import { ContextSlot } from '../../async-context/context-slot.js';
 import type { RefreshCache } from './refresh.cache.js';
 
 /** A Keyv instance. Its `get` returns `undefined` for a miss. */

@@ -1,6 +1,6 @@
 import type { RequestClock } from '../../backend/request-clock.js';
-import type { TimerQueue } from '../../util/timer-queue.js';
-import type { ClockTimer } from '../../util/clock.js';
+import type { TimerQueue } from '../../time/timer-queue.js';
+import type { ClockTimer } from '../../time/clock.js';
 import { OPERATION_TIMEOUT_MS } from '../../contract/deadline.js';
 
 /** The timeout of a single call whose reply was lost while other calls still get replies. */

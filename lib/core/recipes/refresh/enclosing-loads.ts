@@ -1,4 +1,4 @@
-import { ContextSlot } from '../../util/context-slot.js';
+import { ContextSlot } from '../../async-context/context-slot.js';
 
 interface Transaction {
   readonly state: string;

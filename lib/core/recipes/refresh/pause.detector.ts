@@ -1,5 +1,5 @@
-import type { ClockTimer } from '../../util/clock.js';
-import type { TimerQueue } from '../../util/timer-queue.js';
+import type { ClockTimer } from '../../time/clock.js';
+import type { TimerQueue } from '../../time/timer-queue.js';
 
 /** Enough checks that the time between two of them is small compared with the threshold. */
 const CHECKS_PER_THRESHOLD = 10;

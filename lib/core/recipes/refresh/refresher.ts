@@ -23,7 +23,7 @@ import { toStoreKey } from '../../contract/key.js';
 import type { LoadLock } from '../../call/recipe-calls.js';
 import type { Settings } from '../../contract/options.js';
 import { quote } from '../../util/record-text.js';
-import { warnOnce } from '../../util/warn.js';
+import { warnOnce } from '../../warnings/warn.js';
 import { warnIfClearDeletesLocks } from './cache-clear.check.js';
 import { type CacheAccess, CacheEntry, isUsable, METADATA_SUFFIX } from './cache.entry.js';
 import { findStores } from './cache.stores.js';

@@ -1,4 +1,4 @@
-import { warn } from '../../util/warn.js';
+import { warn } from '../../warnings/warn.js';
 
 /** The set is cleared at this size. Detecting a key again costs only one unnecessary wait. */
 const MAX_KEYS = 1_000;

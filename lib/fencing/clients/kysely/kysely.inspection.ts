@@ -1,6 +1,6 @@
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
-import { warnOnce } from '../../../core/util/warn.js';
-import { withTimeout } from '../../../core/util/watchdog.js';
+import { warnOnce } from '../../../core/warnings/warn.js';
+import { withTimeout } from '../../../core/time/watchdog.js';
 import type { Methods } from '../../transaction/client/transaction-client.js';
 import { compileRawQuery } from './raw-query.js';
 import { getFindings } from '../../../core/diagnostics/strict-mode.js';

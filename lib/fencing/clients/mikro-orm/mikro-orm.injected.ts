@@ -1,5 +1,5 @@
 import { ignoreErrors } from '../../../core/util/ignore-errors.js';
-import { warnOnce } from '../../../core/util/warn.js';
+import { warnOnce } from '../../../core/warnings/warn.js';
 import { hasMethods, type Methods } from '../../transaction/client/transaction-client.js';
 import { isMikroOrmManager, type RequestManager } from './mikro-orm.request.js';
 

@@ -1,4 +1,4 @@
-import { warn } from '../../../core/util/warn.js';
+import { warn } from '../../../core/warnings/warn.js';
 import { getFields } from '../../check/result-rows.js';
 import { hasMethods, type Methods } from '../../transaction/client/transaction-client.js';
 import { warnAboutQueryTimeout } from '../pools/pg.query-timeout.js';

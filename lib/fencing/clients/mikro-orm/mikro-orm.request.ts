@@ -1,7 +1,7 @@
 // Connects a fenced transaction to the EntityManager of its request, which has the filters and the request's entities.
 
-import { ContextSlot } from '../../../core/util/context-slot.js';
-import { warnOnce } from '../../../core/util/warn.js';
+import { ContextSlot } from '../../../core/async-context/context-slot.js';
+import { warnOnce } from '../../../core/warnings/warn.js';
 import { intercept } from '../../../core/util/intercept.js';
 import { isInherited } from '../../transaction/scope/transaction-scopes.js';
 import { warnAfterCommit } from '../../transaction/transaction.errors.js';

@@ -3,7 +3,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { intercept } from '../../../core/util/intercept.js';
-import { runInRootContext } from '../../../core/util/root-context.js';
+import { runInRootContext } from '../../../core/async-context/root-context.js';
 import type { RequestManager } from './mikro-orm.request.js';
 
 interface Settings {

@@ -4,7 +4,7 @@ import { assertKnownOptions } from '../../../core/contract/option-checks.js';
 import type { Lease } from '../../../core/lease/lease.js';
 import type { LeaseSet } from '../../../core/lease/lease-set.js';
 import type { Claim } from '../../../core/recipes/claims/claim.js';
-import { exponentialDelay, jittered, sleep } from '../../../core/util/retry.js';
+import { exponentialDelay, jittered, sleep } from '../../../core/time/retry.js';
 import type { FencingToken } from '../../check/fencing-token.js';
 import { toFencingTokens } from '../../check/to-fencing-tokens.js';
 import { UnitOfWork } from '../../transaction/scope/unit-of-work.js';

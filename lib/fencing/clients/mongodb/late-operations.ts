@@ -2,7 +2,7 @@
 // run after an abort, outside any transaction, or in the transaction of the callback's next run.
 
 import type { ClientSession } from 'mongodb';
-import { ContextSlot } from '../../../core/util/context-slot.js';
+import { ContextSlot } from '../../../core/async-context/context-slot.js';
 import { warnAtCallSite } from '../../check/warn-at-call-site.js';
 import { addInterceptor } from '../../../core/util/intercept.js';
 import { checkInternals } from '../../transaction/client/internals.js';

@@ -1,7 +1,7 @@
 import type { Db } from 'mongodb';
 import { toRolledBackError } from '../../../core/call/call-outcome.js';
 import { LockUsageError } from '../../../core/contract/errors.js';
-import { ContextSlot } from '../../../core/util/context-slot.js';
+import { ContextSlot } from '../../../core/async-context/context-slot.js';
 import type { FencingToken } from '../../check/fencing-token.js';
 import { warnAtCallSite } from '../../check/warn-at-call-site.js';
 

@@ -9,7 +9,7 @@
  */
 
 import { getLeaseScope, type LeaseScope } from '../../../core/lease/current-lease.js';
-import { getCaller, runAsCaller } from '../../../core/util/current-caller.js';
+import { getCaller, runAsCaller } from '../../../core/async-context/current-caller.js';
 import { ignoreErrors } from '../../../core/util/ignore-errors.js';
 import { addInterceptor } from '../../../core/util/intercept.js';
 import { warnAtCallSite } from '../../check/warn-at-call-site.js';

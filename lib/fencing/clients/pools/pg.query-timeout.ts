@@ -1,4 +1,4 @@
-import { warnOnce } from '../../../core/util/warn.js';
+import { warnOnce } from '../../../core/warnings/warn.js';
 import { getFields } from '../../check/result-rows.js';
 import { getFindings } from '../../../core/diagnostics/strict-mode.js';
 

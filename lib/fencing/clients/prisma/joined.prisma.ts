@@ -2,7 +2,7 @@
 // a query with the inherited `_createPrismaPromise()`, which chooses the transaction, and send it through `_request()`.
 
 import { LockUsageError } from '../../../core/contract/errors.js';
-import { bindSlots, ContextSlot } from '../../../core/util/context-slot.js';
+import { bindSlots, ContextSlot } from '../../../core/async-context/context-slot.js';
 import { ignoreErrors } from '../../../core/util/ignore-errors.js';
 import { addInterceptor, type Method } from '../../../core/util/intercept.js';
 import { getFields } from '../../check/result-rows.js';

@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { LockUsageError } from '../../../core/contract/errors.js';
-import { runWithoutCaller } from '../../../core/util/current-caller.js';
+import { runWithoutCaller } from '../../../core/async-context/current-caller.js';
 import type { Method } from '../../../core/util/intercept.js';
 import { isObject } from '../../../core/util/is-object.js';
 import { withHooks } from '../../transaction/client/client-adapter.js';

@@ -4,8 +4,8 @@
  * that starts while it handles a query of an interactive transaction.
  */
 
-import { ContextSlot } from '../../../core/util/context-slot.js';
-import { warn } from '../../../core/util/warn.js';
+import { ContextSlot } from '../../../core/async-context/context-slot.js';
+import { warn } from '../../../core/warnings/warn.js';
 import { intercept } from '../../../core/util/intercept.js';
 import { clientScopes } from '../../transaction/scope/current-transaction.js';
 import { refuseIfStrict } from '../../transaction/scope/query.checks.js';

@@ -4,7 +4,7 @@
  * transaction that keeps working. This watchdog ends only a transaction whose connection is closed.
  */
 
-import { startWatchdog } from '../../../core/util/watchdog.js';
+import { startWatchdog } from '../../../core/time/watchdog.js';
 import { getTransaction, type PrismaInternals } from './prisma.internals.js';
 
 /** Covers the server's delay in closing an idle connection. */

@@ -1,5 +1,5 @@
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
-import { systemClock } from '../../../core/util/clock.js';
+import { systemClock } from '../../../core/time/clock.js';
 import { UnitOfWork } from '../../transaction/scope/unit-of-work.js';
 import { assertNoOpenTransaction, hasEnclosingTransaction, runInTransactionScope } from './current-transaction.js';
 import { unwrapDataSource } from './data-source.js';

@@ -1,6 +1,6 @@
 import type { QueryRunner } from 'typeorm';
 import { LockBackendError, type LockErrorContext } from '../../../core/contract/errors.js';
-import { startWatchdog } from '../../../core/util/watchdog.js';
+import { startWatchdog } from '../../../core/time/watchdog.js';
 import { getDataSource } from './data-source.js';
 
 /** Longer than any normal wait on a busy pool. */

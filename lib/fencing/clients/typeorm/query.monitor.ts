@@ -1,6 +1,6 @@
 import type { QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../../core/contract/errors.js';
-import { ContextSlot } from '../../../core/util/context-slot.js';
+import { ContextSlot } from '../../../core/async-context/context-slot.js';
 import { intercept } from '../../../core/util/intercept.js';
 import { PendingWork } from '../../../core/util/pending-work.js';
 import type { SqlEngine } from '../../../sql-common/engine.js';

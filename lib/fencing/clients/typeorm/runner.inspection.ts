@@ -1,6 +1,6 @@
 import type { DataSource, QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../../core/contract/errors.js';
-import { runWithoutCaller } from '../../../core/util/current-caller.js';
+import { runWithoutCaller } from '../../../core/async-context/current-caller.js';
 import { getOriginal, type Method } from '../../../core/util/intercept.js';
 
 const BEGIN_HOOKS = ['beforeTransactionStart', 'afterTransactionStart', 'beforeQuery', 'afterQuery'];

@@ -1,5 +1,5 @@
 import type { DataSource, QueryRunner } from 'typeorm';
-import { type ClockTimer, systemClock } from '../../../core/util/clock.js';
+import { type ClockTimer, systemClock } from '../../../core/time/clock.js';
 import { backOff } from '../../../sql-common/back-off.js';
 import { diagnoseSqlite } from '../../../sql-common/sqlite.diagnosis.js';
 import { closeConnection, openDedicatedConnection, type SqliteConnection } from './sqlite.connection.js';

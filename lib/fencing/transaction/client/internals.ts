@@ -1,4 +1,4 @@
-import { warnOnce } from '../../../core/util/warn.js';
+import { warnOnce } from '../../../core/warnings/warn.js';
 
 /** The consequence of a connection that the monitor cannot watch. */
 export const UNWATCHED =

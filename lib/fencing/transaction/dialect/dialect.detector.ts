@@ -1,4 +1,4 @@
-import { warn } from '../../../core/util/warn.js';
+import { warn } from '../../../core/warnings/warn.js';
 import { buildCompound } from '../../check/fence.upsert.js';
 import { getFirstRow } from '../../check/result-rows.js';
 import type { AdaptedClient } from '../client/client-adapter.js';

@@ -1,4 +1,4 @@
-import { warn } from '../../../core/util/warn.js';
+import { warn } from '../../../core/warnings/warn.js';
 import type { ClientError } from '../../check/fence.diagnosis.js';
 import { hasMethods, type Methods } from '../client/transaction-client.js';
 import { isClosedConnection } from '../transaction.errors.js';

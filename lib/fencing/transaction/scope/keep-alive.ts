@@ -4,7 +4,7 @@
  */
 
 import type { PendingWork } from '../../../core/util/pending-work.js';
-import { withTimeout } from '../../../core/util/watchdog.js';
+import { withTimeout } from '../../../core/time/watchdog.js';
 import { runWithoutUse } from './usage.check.js';
 
 /** Sends a statement on the connection of a transaction. */

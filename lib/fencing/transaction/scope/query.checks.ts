@@ -6,7 +6,7 @@ import { getLeaseScope, isInsideReentrantCall, listLeases } from '../../../core/
 import { recordLoadSource } from '../../../core/recipes/refresh/enclosing-loads.js';
 import { decideQuery } from './query-decision.js';
 import type { UnitOfWork } from './unit-of-work.js';
-import { type WarningId, WARNINGS } from '../../../core/util/warning-catalogue.js';
+import { type WarningId, WARNINGS } from '../../../core/warnings/warning-catalogue.js';
 
 const INNER_LOCK =
   'wrote in its transaction under a lock that was taken after BEGIN. This is unsafe: that lock is released before COMMIT, ' +

@@ -6,8 +6,8 @@ import {
   listLeases,
   listScopes,
 } from '../../../core/lease/current-lease.js';
-import { ContextSlot } from '../../../core/util/context-slot.js';
-import { getCaller, runAsCaller } from '../../../core/util/current-caller.js';
+import { ContextSlot } from '../../../core/async-context/context-slot.js';
+import { getCaller, runAsCaller } from '../../../core/async-context/current-caller.js';
 import type { Lease } from '../../../core/lease/lease.js';
 import type { LeaseSet } from '../../../core/lease/lease-set.js';
 import { isObject } from '../../../core/util/is-object.js';

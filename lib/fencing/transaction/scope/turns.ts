@@ -6,8 +6,8 @@
  * earlier one.
  */
 
-import type { Clock } from '../../../core/util/clock.js';
-import { startWatchdog } from '../../../core/util/watchdog.js';
+import type { Clock } from '../../../core/time/clock.js';
+import { startWatchdog } from '../../../core/time/watchdog.js';
 
 export const OVERLAP =
   'ran two nested transactions or joined methods at the same time. This is unsafe: they share a connection, so a row lock ' +

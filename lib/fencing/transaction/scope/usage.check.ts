@@ -1,5 +1,5 @@
-import { ContextSlot } from '../../../core/util/context-slot.js';
-import { warn } from '../../../core/util/warn.js';
+import { ContextSlot } from '../../../core/async-context/context-slot.js';
+import { warn } from '../../../core/warnings/warn.js';
 
 const CALLS_BEFORE_WARNING = 10;
 

@@ -4,7 +4,7 @@ import pg from 'pg';
 import { PreparedStatements } from '../../../../lib/backends/sql/postgres/postgres.pool.js';
 import { postgresStatements } from '../../../../lib/backends/sql/postgres/postgres.statements.js';
 import { isGrant, type LockTable } from '../../../../lib/backends/sql/table/lock-table.js';
-import { systemClock } from '../../../../lib/core/util/clock.js';
+import { systemClock } from '../../../../lib/core/time/clock.js';
 import { SqlFixture } from '../../../support/fixtures/sql.fixture.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
 

@@ -2,7 +2,7 @@ import { jest } from '@jest/globals';
 import { isGrant, type LockTable } from '../../../../lib/backends/sql/table/lock-table.js';
 import { PreparedStatements } from '../../../../lib/backends/sql/postgres/postgres.pool.js';
 import { postgresStatements } from '../../../../lib/backends/sql/postgres/postgres.statements.js';
-import { systemClock } from '../../../../lib/core/util/clock.js';
+import { systemClock } from '../../../../lib/core/time/clock.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
 import { withSql } from '../../../support/clients/with-sql.js';
 import { SqlFixture } from '../../../support/fixtures/sql.fixture.js';

@@ -1,6 +1,6 @@
 import { jest } from '@jest/globals';
 import type { LockTable, SentAt } from '../../../../lib/backends/sql/table/lock-table.js';
-import { systemClock } from '../../../../lib/core/util/clock.js';
+import { systemClock } from '../../../../lib/core/time/clock.js';
 import { allowWarnings } from '../../../support/allow-warnings.js';
 import { withSql } from '../../../support/clients/with-sql.js';
 import { type Engine, SqlFixture } from '../../../support/fixtures/sql.fixture.js';

@@ -1,7 +1,7 @@
 import { jest } from '@jest/globals';
 import { PurgeScheduler } from '../../../../lib/backends/sql/purge-scheduler.js';
 import { Locker } from '../../../../lib/core/index.js';
-import { systemClock } from '../../../../lib/core/util/clock.js';
+import { systemClock } from '../../../../lib/core/time/clock.js';
 import { SQL_BACKEND_FIXTURES, SQL_BACKEND_NAMES } from '../sql-backend.fixtures.js';
 import { withSql } from '../../../support/clients/with-sql.js';
 import { sqliteEngine, DEFAULT_SQLITE_DRIVER } from '../../../support/clients/sqlite-engines.js';

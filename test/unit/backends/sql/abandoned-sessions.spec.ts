@@ -1,5 +1,5 @@
 import { AbandonedSessions } from '../../../../lib/backends/sql/pool/abandoned-sessions.js';
-import { systemClock } from '../../../../lib/core/util/clock.js';
+import { systemClock } from '../../../../lib/core/time/clock.js';
 
 const AGE_MS = 60_000;
 

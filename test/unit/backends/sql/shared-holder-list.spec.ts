@@ -5,7 +5,7 @@ import {
   remainingYieldMs,
   SharedHolderList,
 } from '../../../../lib/backends/sql/shared-locks/shared-holder-list.js';
-import { systemClock } from '../../../../lib/core/util/clock.js';
+import { systemClock } from '../../../../lib/core/time/clock.js';
 
 const NOW = 1_700_000_000_000;
 const LEASE_MS = 10_000;

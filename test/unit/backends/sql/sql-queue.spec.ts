@@ -1,5 +1,5 @@
 import { countWaitersAhead, hasQueue } from '../../../../lib/backends/sql/table/queue.js';
-import { ExpiringMap } from '../../../../lib/core/util/expiring-map.js';
+import { ExpiringMap } from '../../../../lib/core/time/expiring-map.js';
 
 describe('the queue in the `owner` column', () => {
   it('is recognised by the terminator after each name', () => {

@@ -1,4 +1,4 @@
-import type { Clock } from '../../../../lib/core/util/clock.js';
+import type { Clock } from '../../../../lib/core/time/clock.js';
 import type { RefreshCache } from '../../../../lib/core/recipes/refresh/refresh.cache.js';
 
 /** An in-memory cache with fault injection. Pass one instance to several lockers to simulate a shared cache. */

@@ -8,7 +8,7 @@ import type {
   Wish,
 } from '../../../../lib/core/contract/backend.js';
 import { isBusy } from '../../../../lib/core/contract/backend.js';
-import type { Clock } from '../../../../lib/core/util/clock.js';
+import type { Clock } from '../../../../lib/core/time/clock.js';
 import type { MarkStore } from '../../../../lib/core/contract/marks.js';
 
 export type Operation =

@@ -6,7 +6,7 @@ import { AsyncResource } from 'node:async_hooks';
 import type { Readable } from 'node:stream';
 import type { QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../../../core/contract/errors.js';
-import { ContextSlot } from '../../../../core/util/context-slot.js';
+import { ContextSlot } from '../../../../core/async-context/context-slot.js';
 import { intercept, type Method } from '../../../../core/util/intercept.js';
 import type { PendingWork } from '../../../../core/util/pending-work.js';
 import type { SavepointState } from '../../../transaction/scope/commit-callbacks.js';

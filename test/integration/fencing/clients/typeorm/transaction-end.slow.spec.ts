@@ -2,7 +2,7 @@ import { jest } from '@jest/globals';
 import type { DataSource, EntityManager } from 'typeorm';
 import { memory } from '../../../../../lib/backends/memory/index.js';
 import { fencedTransaction, plainTransaction } from '../../../../../lib/backends/typeorm/index.js';
-import { systemClock } from '../../../../../lib/core/util/clock.js';
+import { systemClock } from '../../../../../lib/core/time/clock.js';
 import { Locker } from '../../../../../lib/core/index.js';
 import { Gate } from '../../../nest/gate.js';
 import { FencingFixture, createLocker, sell, readSold, createStock, FIXTURE_ENGINES } from '../../fencing.fixture.js';

@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Clock, ClockTimer } from './clock.js';
-import { Heap, type HeapEntry } from './heap.js';
+import { Heap, type HeapEntry } from '../util/heap.js';
 
 interface TimerOptions {
   /** Whether the timer keeps the process alive. */

@@ -1,4 +1,4 @@
-import type { Clock, ClockTimer } from './clock.js';
+import type { Clock, ClockTimer } from '../time/clock.js';
 
 const WINDOW_MS = 60_000;
 /** The maximum number of lines of each kind per window. */
