@@ -3,7 +3,7 @@
 # Uses trusted publishing, so there is no npm token. Provenance needs a public repository. Only an existing package can
 # have a trusted publisher, so publish the first version by hand, without provenance:
 #
-# 1. Change the installation in README.md and docs/guides/getting-started.md to `npm install nestjs-locked`.
+# 1. Change the installation in README.md and docs/guides/quick-start.md to `npm install nestjs-locked`.
 # 2. Push the tag, and wait until the tests have passed and the job `npm` has failed.
 # 3. Download the artifact `release` of that run. With npm 12 and two-factor authentication, run:
 #

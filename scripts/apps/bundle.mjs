@@ -4,7 +4,7 @@ import { innerEnvironment } from '../support/install.mjs';
 import { capture } from '../support/run.mjs';
 import { ROOT, ScriptError } from '../support/script.mjs';
 
-const GUIDE = 'docs/guides/integrations.md';
+const GUIDE = 'docs/integrations/bundlers.md';
 
 /** Bundles a built application with the esbuild command of the manual, and returns the path of the bundle. */
 export async function bundle(folder, isModule) {

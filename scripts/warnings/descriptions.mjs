@@ -2,19 +2,19 @@
 export const DESCRIPTIONS = {
   'cache-clear-deletes-locks': [
     'Calling clear() on the cache would delete held locks …',
-    'The cache has no namespace, and uses the same Redis database as the locks. Give the cache a `namespace`, or [use another database](../guides/caches.md#keep-the-cache-apart-from-the-locks).',
+    'The cache has no namespace, and uses the same Redis database as the locks. Give the cache a `namespace`, or [use another database](../recipes/caches.md#keep-the-cache-apart-from-the-locks).',
   ],
   'cache-not-shared': [
     "Another process just loaded …, but the value is not in this process's cache",
-    'The processes do not share the cache, so each of them loads the value. Use a [shared cache](../guides/caches.md#choose-a-cache). If two caches use the same keys, set a different `namespace` for each.',
+    'The processes do not share the cache, so each of them loads the value. Use a [shared cache](../recipes/caches.md#choose-a-cache). If two caches use the same keys, set a different `namespace` for each.',
   ],
   'cache-reserved-suffix': [
     'The cache key … ends with `#date`',
-    'The key [names the timestamp of another value](../guides/caches.md#choose-a-cache), so it is never cached. Emitted once. Validate the value at its end.',
+    'The key [names the timestamp of another value](../recipes/caches.md#choose-a-cache), so it is never cached. Emitted once. Validate the value at its end.',
   ],
   'copies-loaded': [
     'This process has loaded several copies of nestjs-locked',
-    "One copy's `detached()` has no effect on the leases of another. The message has the paths of the copies. [Install one copy](../guides/integrations.md#monorepos), and do not load both its ESM and its CommonJS build.",
+    "One copy's `detached()` has no effect on the leases of another. The message has the paths of the copies. [Install one copy](../integrations/bundlers.md#monorepos), and do not load both its ESM and its CommonJS build.",
   ],
   'fencing-guard-outside-transaction': [
     'guard() ran outside a transaction',
@@ -30,7 +30,7 @@ export const DESCRIPTIONS = {
   ],
   'fencing-query-after-commit': [
     'A query ran after its fenced transaction had committed',
-    "The query [was not awaited](../guides/transactions/errors.md#queries-that-are-not-awaited), and ran without the fencing check. Add `await`, or use the application's client for work that follows the transaction.",
+    "The query [was not awaited](transaction-errors.md#queries-that-are-not-awaited), and ran without the fencing check. Add `await`, or use the application's client for work that follows the transaction.",
   ],
   'fencing-host-after-rollback': [
     'txHost.tx was used after its fenced transaction had rolled back',
@@ -66,7 +66,7 @@ export const DESCRIPTIONS = {
   ],
   'fencing-caller-transaction': [
     "… wrote on its caller's transaction or query runner, or on a connection or transaction from outside",
-    'The write is not fenced, and can commit after the release. Remove the outer transaction, or lock around it and call [`guard()`](../guides/transactions/guard.md) in it.',
+    'The write is not fenced, and can commit after the release. Remove the outer transaction, or lock around it and call [`guard()`](guard.md) in it.',
   ],
   'fencing-second-instance': [
     '… wrote through a second instance of its Prisma service',
@@ -90,11 +90,11 @@ export const DESCRIPTIONS = {
   ],
   'fencing-prisma-extension': [
     'A Prisma extension has started its own transaction',
-    'The query is neither fenced nor rolled back. Register the client [without that extension](../guides/transactions/prisma.md#row-level-security).',
+    'The query is neither fenced nor rolled back. Register the client [without that extension](../integrations/prisma.md#row-level-security).',
   ],
   'fencing-prisma-setting': [
     '… changed a setting in a nested $transaction()',
-    'The client has an extension with its own methods, which may expect the setting to end there. [Call `set_config()` in the method](../guides/transactions/prisma.md#row-level-security).',
+    'The client has an extension with its own methods, which may expect the setting to end there. [Call `set_config()` in the method](../integrations/prisma.md#row-level-security).',
   ],
   'fencing-manager-without-context': [
     'An EntityManager with `useContext: false` was used',
@@ -102,7 +102,7 @@ export const DESCRIPTIONS = {
   ],
   'fencing-request-manager-missing': [
     "… has no property with the request's EntityManager",
-    'Unsafe if that manager has filters, because the transaction lacks them. Keep the manager in [an ordinary property](../guides/transactions/mikro-orm.md#the-requests-manager).',
+    'Unsafe if that manager has filters, because the transaction lacks them. Keep the manager in [an ordinary property](../integrations/mikro-orm.md#the-requests-manager).',
   ],
   'job-blocked': [
     'The job … lost its lock, because the event loop was blocked …',
@@ -118,7 +118,7 @@ export const DESCRIPTIONS = {
   ],
   'job-given-up': [
     'The job … was given up for this tick',
-    'In three attempts, the process died or lost the lock. The tick is not run again. Check whether the job crashes the process, or blocks the event loop for longer than its `lease`. Then [run it now](../guides/jobs.md#run-a-job-now).',
+    'In three attempts, the process died or lost the lock. The tick is not run again. Check whether the job crashes the process, or blocks the event loop for longer than its `lease`. Then [run it now](../guides/cron-jobs.md#run-a-job-now).',
   ],
   'key-route-style': [
     'Key template … has :id, which is literal text',
@@ -126,23 +126,23 @@ export const DESCRIPTIONS = {
   ],
   'key-unfilled-template': [
     'The lock key … looks like a template',
-    'A key that is built in code has `<id>` or `${id}` as literal text. All such calls share one lock, and do not exclude a method with that template. [Build the key with `formatKey`](../guides/locks/keys.md#build-a-key-in-code).',
+    'A key that is built in code has `<id>` or `${id}` as literal text. All such calls share one lock, and do not exclude a method with that template. [Build the key with `formatKey`](keys.md#build-a-key-in-code).',
   ],
   'key-renamed-parameter': [
     'Key template … may lock the wrong argument',
-    'Unsafe if a [bundler](../guides/integrations.md#bundling) has turned `(id, id2)` into `(id2, id22)`: `<id2>` then locks the first argument. Use the position, such as `<1>`, or `@LockKey()`.',
+    'Unsafe if a [bundler](../integrations/bundlers.md#bundling) has turned `(id, id2)` into `(id2, id22)`: `<id2>` then locks the first argument. Use the position, such as `<1>`, or `@LockKey()`.',
   ],
   'key-spelling': [
     '… is a UUID with upper-case letters, or … is declared as a number',
-    'Two spellings of one ID lock different keys, but find the same row. [Convert the ID first](../guides/locks/keys.md#one-spelling-for-each-id).',
+    'Two spellings of one ID lock different keys, but find the same row. [Convert the ID first](keys.md#one-spelling-for-each-id).',
   ],
   'key-escaped-and-unescaped': [
     'This process has locked both … and …',
-    'A template or `formatKey` has escaped a value, and other code has not, so the two calls do not exclude each other. Emitted once for each template. [Switch to `formatKey`](../guides/locks/keys.md#switch-to-formatkey).',
+    'A template or `formatKey` has escaped a value, and other code has not, so the two calls do not exclude each other. Emitted once for each template. [Switch to `formatKey`](keys.md#switch-to-formatkey).',
   ],
   'key-reserved-suffix': [
     'The lock key … ends with `#claim`',
-    'The key has a [reserved suffix](../guides/locks/keys.md#reserved-suffixes). Emitted once for each suffix. Validate the value at its end.',
+    'The key has a [reserved suffix](keys.md#reserved-suffixes). Emitted once for each suffix. Validate the value at its end.',
   ],
   'key-missing-value': [
     'The lock key … contains `undefined`',
@@ -150,7 +150,7 @@ export const DESCRIPTIONS = {
   ],
   'key-claim-and-lock': [
     'The key … is used for both a claim and a lock',
-    'A [claim and a lease](../guides/claims.md#claims-and-leases) do not exclude each other. Emitted once per backend. Use claims in all code that must be excluded, or give the lock a different key.',
+    'A [claim and a lease](../recipes/claims.md#claims-and-leases) do not exclude each other. Emitted once per backend. Use claims in all code that must be excluded, or give the lock a different key.',
   ],
   'leader-failed': [
     'The leader callback for … failed',
@@ -166,15 +166,15 @@ export const DESCRIPTIONS = {
   ],
   'logger-failed': [
     'The logger failed to write the following warning',
-    'Your logger threw an error or rejected. `detail` has the [line that it did not write](../guides/operations.md#logs). Locking is not affected. Fix the logger.',
+    'Your logger threw an error or rejected. `detail` has the [line that it did not write](../operations/inspect-and-revoke.md#logs). Locking is not affected. Fix the logger.',
   ],
   'metrics-label-limit': [
     'The lock metrics have reached their limit of … labels',
-    "Further [labels](../guides/monitoring.md#labels) are reported as `(other)`. Usually, a `label` is built from a key. Use a fixed `label` such as `'order:<id>'`, or raise `maxLabels`.",
+    "Further [labels](../operations/monitoring.md#labels) are reported as `(other)`. Usually, a `label` is built from a key. Use a fixed `label` such as `'order:<id>'`, or raise `maxLabels`.",
   ],
   'metrics-global-registry': [
     'The lock metrics are in the global registry of …',
-    "The process has loaded both `prom-client` and `@prometheus-io/client`, and may serve only the latter's registry. Set [`registry`](../guides/monitoring.md#prometheus) to the one that you serve.",
+    "The process has loaded both `prom-client` and `@prometheus-io/client`, and may serve only the latter's registry. Set [`registry`](../operations/monitoring.md#prometheus) to the one that you serve.",
   ],
   'metrics-no-provider': [
     'The lock metrics are not recorded',
@@ -186,7 +186,7 @@ export const DESCRIPTIONS = {
   ],
   'module-unfenced-host': [
     '… queries on `txHost.tx` … are neither fenced nor rolled back',
-    'Register [`clsTransactions(txHost)`](../guides/transactions/nestjs-cls.md). With TypeORM, set `joinRepositories: true`.',
+    'Register [`clsTransactions(txHost)`](../integrations/nestjs-cls.md). With TypeORM, set `joinRepositories: true`.',
   ],
   'module-separate-memory': [
     'LockModule is imported more than once, each time with its own memory backend',
@@ -282,11 +282,11 @@ export const DESCRIPTIONS = {
   ],
   'reentrancy-lock-order': [
     'Two calls acquire the same two locks in opposite orders',
-    "An event handler holds one key and waits for its publisher's, which [can deadlock](../guides/locks/several-keys.md#deadlock-detection) until a wait ends. Acquire both keys in one call, or always in the same order.",
+    "An event handler holds one key and waits for its publisher's, which [can deadlock](several-keys.md#deadlock-detection) until a wait ends. Acquire both keys in one call, or always in the same order.",
   ],
   'reentrancy-handler-joined': [
     '… was joined by … in an event handler',
-    'Unsafe, unless the publisher waits for the [handler](../guides/locks/nested-calls.md#event-handlers), for example for a reply event. If it does, set `reentrant: true`. Otherwise set `reentrant: false` and a longer `wait`.',
+    'Unsafe, unless the publisher waits for the [handler](nested-calls.md#event-handlers), for example for a reply event. If it does, set `reentrant: true`. Otherwise set `reentrant: false` and a longer `wait`.',
   ],
   'sql-synchronous-commit': [
     'synchronous_commit is off',
@@ -322,7 +322,7 @@ export const DESCRIPTIONS = {
   ],
   'sql-session-not-restored': [
     'A fenced transaction could not restore the session',
-    'Writes on that MySQL or MariaDB connection may fail until it is closed. Reconnect the client. With Prisma, [turn off its `timeout`](../guides/transactions/custom-clients.md#change-the-isolation-level).',
+    'Writes on that MySQL or MariaDB connection may fail until it is closed. Reconnect the client. With Prisma, [turn off its `timeout`](../integrations/custom-clients.md#change-the-isolation-level).',
   ],
   'sql-query-timeout': [
     'The option `query_timeout` of pg is unsafe',
@@ -350,11 +350,11 @@ export const DESCRIPTIONS = {
   ],
   'store-unavailable': [
     '… cannot use its lock backend and will keep retrying',
-    "A leader election or a scheduled job is paused in this process. It retries every second, and warns once per outage. After ten such warnings in a minute, the rest are counted. The message ends with the backend's error. See [The backend is down](../guides/runbook.md#the-backend-is-down).",
+    "A leader election or a scheduled job is paused in this process. It retries every second, and warns once per outage. After ten such warnings in a minute, the rest are counted. The message ends with the backend's error. See [The backend is down](../guides/troubleshooting.md#the-backend-is-down).",
   ],
   'store-watch-failed': [
     'The lock backend … could not watch a key',
-    'The `watch` method of a [compare-and-swap adapter](../guides/custom-backends.md#optional-members) failed. Locks work, but the waiter polls. Check the connection and the privileges.',
+    'The `watch` method of a [compare-and-swap adapter](../backends/custom-backends.md#optional-members) failed. Locks work, but the waiter polls. Check the connection and the privileges.',
   ],
   'url-ambiguous': [
     'Option … is ambiguous',

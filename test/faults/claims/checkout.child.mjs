@@ -1,4 +1,4 @@
-// The BullMQ worker in docs/guides/claims.md. Each order waits for a message from guide.spec.ts.
+// The BullMQ worker in docs/recipes/claims.md. Each order waits for a message from guide.spec.ts.
 import { once } from 'node:events';
 import { BullModule } from '@nestjs/bullmq';
 import { Module } from '@nestjs/common';

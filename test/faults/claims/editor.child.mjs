@@ -1,4 +1,4 @@
-// One instance of the edit lock in docs/guides/edit-lock.md. Started by guide.spec.ts.
+// One instance of the edit lock in docs/recipes/edit-lock.md. Started by guide.spec.ts.
 import { once } from 'node:events';
 import { Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';

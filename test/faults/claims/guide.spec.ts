@@ -32,7 +32,7 @@ async function compileExample(page: string, heading: string): Promise<string> {
     module: ts.ModuleKind.ESNext,
     target: ts.ScriptTarget.ES2022,
   };
-  for (const code of await readCodeBlocks(`docs/guides/${page}`, heading)) {
+  for (const code of await readCodeBlocks(`docs/recipes/${page}`, heading)) {
     const name = /^\/\/ src\/(.+)\.ts\n/.exec(code)![1]!;
     await writeFile(join(folder, `${name}.js`), ts.transpileModule(code, { compilerOptions }).outputText);
   }

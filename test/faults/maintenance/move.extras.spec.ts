@@ -1,4 +1,4 @@
-// Runs the procedures of "Move the locks" in docs/guides/maintenance.md.
+// Runs the procedures of "Move the locks" in docs/operations/maintenance.md.
 import { every, type Lease, type Claim, Locker, LockUsageError } from 'nestjs-locked/core';
 import { fencedTransaction, pgTransactions } from 'nestjs-locked/fencing';
 import { Pool } from 'pg';

@@ -1,4 +1,4 @@
-// Runs the recipe of docs/guides/outbox.md. Forked by outbox.spec.ts, and uses the built package.
+// Runs the recipe of docs/recipes/outbox.md. Forked by outbox.spec.ts, and uses the built package.
 import { pathToFileURL } from 'node:url';
 import { Inject, Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';

@@ -1,4 +1,4 @@
-// Runs the code of docs/guides/outbox.md in two processes, on PostgreSQL. The mail provider is an imitation.
+// Runs the code of docs/recipes/outbox.md in two processes, on PostgreSQL. The mail provider is an imitation.
 // The job's timer is running, so either process may send a mail, and the tests accept any number of extra runs.
 import { type ChildProcess, fork } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
@@ -82,7 +82,7 @@ async function expectEachMailOnce(): Promise<void> {
 }
 
 beforeAll(async () => {
-  [server, folder] = await Promise.all([startPostgres(), compileRecipe('docs/guides/outbox.md')]);
+  [server, folder] = await Promise.all([startPostgres(), compileRecipe('docs/recipes/outbox.md')]);
   pool = new pg.Pool({ connectionString: server.adminUrl });
   await pool.query(`CREATE FUNCTION fault() RETURNS trigger AS $$ BEGIN RAISE 'Rejected.'; END $$ LANGUAGE plpgsql`);
   const providerUrl = await provider.start();

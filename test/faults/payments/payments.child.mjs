@@ -1,4 +1,4 @@
-// Serves the recipe of docs/guides/payments.md over HTTP. Forked by payments.spec.ts, and uses the built package.
+// Serves the recipe of docs/recipes/payments.md over HTTP. Forked by payments.spec.ts, and uses the built package.
 import { pathToFileURL } from 'node:url';
 import { Body, Controller, Headers, Inject, Module, Param, Post } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';

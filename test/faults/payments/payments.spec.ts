@@ -1,4 +1,4 @@
-// Runs the code and the SQL of docs/guides/payments.md in several processes, on PostgreSQL. The provider is an imitation.
+// Runs the code and the SQL of docs/recipes/payments.md in several processes, on PostgreSQL. The provider is an imitation.
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { rm } from 'node:fs/promises';

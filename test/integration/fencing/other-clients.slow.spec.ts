@@ -77,7 +77,7 @@ async function createMikroOrmClient(url: string): Promise<Client> {
   };
 }
 
-/** As in docs/guides/transactions/guard.md. */
+/** As in docs/reference/guard.md. */
 describe.each([
   ['Knex', 'postgres', createKnexClient],
   ['Knex', 'mariadb', createKnexClient],

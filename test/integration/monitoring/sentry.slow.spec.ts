@@ -27,7 +27,7 @@ it("the manual's interceptor reports serious lock errors to an imitation of Sent
   const captured: string[] = [];
   const sentry = { captureException: ({ code }: locked.LockError) => captured.push(code) };
   const modules: Record<string, unknown> = { '@sentry/nestjs': sentry, 'nestjs-locked': locked, rxjs };
-  const [source] = await readCodeBlocks('docs/guides/monitoring.md', 'Sentry');
+  const [source] = await readCodeBlocks('docs/operations/monitoring.md', 'Sentry');
   const jsc = { parser: { syntax: 'typescript' }, target: 'es2022' } as const;
   const compiled = transformSync(source!, { jsc, module: { type: 'commonjs' }, swcrc: false }).code;
   const load = runInThisContext(`(require, exports) => { ${compiled}; return exports; }`) as (

@@ -27,11 +27,8 @@ async function readKeyFunction<T>(page: string, heading: string): Promise<(argum
   return Reflect.apply(compileFunction(`${script} return key;`, ['formatKey']), undefined, [formatKey]) as never;
 }
 
-const cartKeys = await readKeyFunction<string[]>(
-  'docs/guides/transactions/services.md',
-  'Services that call each other',
-);
-const bothSpellings = await readKeyFunction<string>('docs/guides/locks/keys.md', 'Switch to formatKey');
+const cartKeys = await readKeyFunction<string[]>('docs/reference/joined-methods.md', 'Services that call each other');
+const bothSpellings = await readKeyFunction<string>('docs/reference/keys.md', 'Switch to formatKey');
 
 let firstSale: Gate;
 let reads: number;

@@ -30,7 +30,7 @@ async function importPage(): Promise<Example> {
   await mkdir('.tmp', { recursive: true });
   const folder = await mkdtemp(resolve('.tmp/hot-keys-'));
   try {
-    for (const { file, code } of (await readPages()).get('docs/guides/hot-keys.md') ?? []) {
+    for (const { file, code } of (await readPages()).get('docs/guides/flash-sale.md') ?? []) {
       if (!file) continue;
       await mkdir(dirname(join(folder, file)), { recursive: true });
       await writeFile(join(folder, file), code);

@@ -25,9 +25,20 @@ const FIGURE_BLOCKS = [
 ];
 
 /** The pages that README.md must link to. */
-const FEATURE_GUIDES = [
-  ...['getting-started', 'fencing', 'shared-locks', 'jobs', 'caches', 'message-consumers', 'testing', 'monitoring'],
-  ...['command-line', 'dashboard', 'do-i-need-a-lock', 'migrating', 'choose-a-backend'],
+const FEATURE_PAGES = [
+  'guides/quick-start',
+  'reference/fencing',
+  'recipes/shared-locks',
+  'guides/cron-jobs',
+  'recipes/caches',
+  'integrations/message-consumers',
+  'guides/testing',
+  'operations/monitoring',
+  'operations/command-line',
+  'operations/dashboard',
+  'guides/do-i-need-a-lock',
+  'recipes/migrating',
+  'backends/choose-a-backend',
 ];
 
 /** Ignores code spans, link targets and names such as p99. */
@@ -73,7 +84,7 @@ describe('README.md', () => {
 
   it('links to every feature before it lists the guarantees', () => {
     const [overview = ''] = readme.split('\n## Guarantees\n');
-    const targets = FEATURE_GUIDES.map((guide) => `docs/guides/${guide}.md`);
+    const targets = FEATURE_PAGES.map((page) => `docs/${page}.md`);
     expect(targets.filter((target) => !overview.includes(`](${target}`))).toEqual([]);
   });
 

@@ -10,7 +10,7 @@ import { type SqlServer, startSqlServer } from '../../support/servers/sql-server
 import type { ShopService } from './contexts/protect-a-write.js';
 import { readPages } from './snippet.js';
 
-const QUICK_START = 'docs/guides/getting-started.md';
+const QUICK_START = 'docs/guides/quick-start.md';
 const IMPORT = /^import [^;]*;$/gm;
 const pages = await readPages();
 

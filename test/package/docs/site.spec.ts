@@ -12,7 +12,7 @@ describe('the site that `npm run docs:build` builds below a path', () => {
   it('has the pages that llms.txt lists', () => {
     const listed = [...readFileSync('.tmp/site/llms.txt', 'utf8').matchAll(/\]\(\/manual\/(.+)\)/g)];
     const paths = listed.map(([, path = '']) => path);
-    expect(paths).toContain('docs/guides/getting-started.md');
+    expect(paths).toContain('docs/guides/quick-start.md');
     for (const path of paths) expect(readFileSync(join('.tmp/site', path), 'utf8')).toBe(readFileSync(path, 'utf8'));
   });
 

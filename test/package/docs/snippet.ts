@@ -15,7 +15,7 @@ export interface Snippet {
 }
 
 /** Its tests need a server, so database-tests.tools.spec.ts runs them. */
-export const DATABASE_TESTS_PAGE = 'docs/guides/database-tests.md';
+export const DATABASE_TESTS_PAGE = 'docs/recipes/database-tests.md';
 
 const FENCES = /^```ts\n(?<code>.*?)^```$/gms;
 const FILE_NAME = /^\/\/ (?<file>[\w./-]+\.ts)\n/;

@@ -68,9 +68,9 @@ function writeIndex(entryPoints, links) {
   });
   return [
     '# API reference',
-    'Each entry point of the package has one page. If you are new to the package, read the [quick start](../guides/getting-started.md) first.',
+    'Each entry point of the package has one page. If you are new to the package, read the [quick start](../guides/quick-start.md) first.',
     ['| Import from | Contents |', '| --- | --- |', ...rows].join('\n'),
-    'See also [Options](../reference/keys-and-options.md), [Errors](../reference/errors.md) and [Warnings](../reference/warnings.md).',
+    'See also [Options](../reference/options.md), [Errors](../reference/errors.md) and [Warnings](../reference/warnings.md).',
   ];
 }
 

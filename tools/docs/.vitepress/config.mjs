@@ -40,7 +40,7 @@ export default defineConfig({
   themeConfig: {
     nav: [
       { text: 'Overview', link: '/README.md' },
-      { text: 'Quick start', link: '/docs/guides/getting-started.md' },
+      { text: 'Quick start', link: '/docs/guides/quick-start.md' },
       { text: 'API', link: '/docs/api/README.md' },
       { text: version, link: '/CHANGELOG.md' },
     ],

@@ -14,7 +14,7 @@ const boostDocument = (url, term, { title, titles: parentTitles }) => {
   const isHeading = title.toLowerCase() === term;
   const isTopOfPage = parentTitles.length === 0;
   const weight = (isHeading ? 1.5 : 1) * (isTopOfPage ? 2 : 1);
-  if (/\/docs\/(guides|backends)\//.test(url)) return weight;
+  if (/\/docs\/(guides|integrations|recipes|operations|backends)\//.test(url)) return weight;
   // A full name, such as `LockBusyError`, finds its definition.
   const isDefinition = isHeading && /[a-z][A-Z]|_/.test(title);
   return weight * (isDefinition || url.includes('/docs/reference/') ? 0.35 : 0.15);

@@ -12,7 +12,7 @@ export class PayoutsService {
    *
    * The request has no timeout, which is the bug that causes the incident: if the bank never responds, the lock is
    * renewed indefinitely. In your code, add a timeout or `maxHold`. The request does use the lease's signal, so it ends
-   * as soon as an operator revokes the lock. A real payout also needs an idempotency key: see docs/guides/payments.md.
+   * as soon as an operator revokes the lock. A real payout also needs an idempotency key: see docs/recipes/payments.md.
    */
   @Locked('account:<account>', { wait: '3s' })
   async pay(account: string): Promise<void> {

@@ -53,12 +53,12 @@ const PARTS = ['outcome', 'log', 'closed', 'rows', 'documents', 'pool', 'unhandl
 export const ALLOWED_DIFFERENCES: readonly AllowedDifference[] = [
   {
     name: 'a stale token is refused',
-    link: 'docs/guides/transactions/errors.md#transaction-errors',
+    link: 'docs/reference/transaction-errors.md#transaction-errors',
     applies: ({ own, fenced }) => own.outcome.message === 'stale' && fenced.outcome.error === 'StaleTokenError',
   },
   {
     name: 'a call fails if it has caught an error that aborts the transaction',
-    link: 'docs/guides/transactions/errors.md#errors-that-abort-the-transaction',
+    link: 'docs/reference/transaction-errors.md#errors-that-abort-the-transaction',
     applies: ({ own, fenced }, { client, url }) =>
       url.startsWith('postgres:') &&
       own.log.some(({ caught }) => caught?.error !== undefined && caught.error !== 'RangeError') &&
@@ -67,19 +67,19 @@ export const ALLOWED_DIFFERENCES: readonly AllowedDifference[] = [
   },
   {
     name: 'the check before COMMIT, instead of COMMIT, fails if the client is closed',
-    link: 'docs/guides/transactions/errors.md#transaction-errors',
+    link: 'docs/reference/transaction-errors.md#transaction-errors',
     applies: ({ own, fenced }) =>
       own.closed === 'closed' && own.outcome.isFromCallback === false && fenced.outcome.outcome === 'not-applied',
   },
   {
     name: "the method's error is rethrown even if ROLLBACK fails on a closed client",
-    link: 'docs/guides/transactions/errors.md#transaction-errors',
+    link: 'docs/reference/transaction-errors.md#transaction-errors',
     applies: ({ own, fenced }) =>
       own.closed === 'closed' && own.outcome.isFromCallback === false && fenced.outcome.isFromCallback === true,
   },
   {
     name: 'a call fails if closing the client has aborted its MongoDB transaction',
-    link: 'docs/guides/transactions/mongodb.md#rules',
+    link: 'docs/integrations/mongodb.md#rules',
     applies: ({ own, fenced }, { url }) =>
       url.startsWith('mongodb') &&
       own.closed === 'closed' &&
@@ -88,7 +88,7 @@ export const ALLOWED_DIFFERENCES: readonly AllowedDifference[] = [
   },
   {
     name: 'a custom client that is closed cannot confirm its commit on PostgreSQL',
-    link: 'docs/guides/transactions/errors.md#transaction-errors',
+    link: 'docs/reference/transaction-errors.md#transaction-errors',
     isCommitted: true,
     applies: ({ own, fenced }, { client, url }) =>
       client === 'a custom client' &&
@@ -98,7 +98,7 @@ export const ALLOWED_DIFFERENCES: readonly AllowedDifference[] = [
   },
   {
     name: 'on MySQL and MariaDB, COMMIT is sent as a query, so a closed client reports a failed query',
-    link: 'docs/guides/transactions/errors.md#after-commit',
+    link: 'docs/reference/transaction-errors.md#after-commit',
     applies: ({ own, fenced }, { url }) =>
       url.startsWith('mysql:') &&
       own.closed === 'closed' &&
@@ -107,7 +107,7 @@ export const ALLOWED_DIFFERENCES: readonly AllowedDifference[] = [
   },
   {
     name: "the method's error is rethrown, where postgres.js throws the one that has aborted the transaction",
-    link: 'docs/guides/transactions/errors.md#transaction-errors',
+    link: 'docs/reference/transaction-errors.md#transaction-errors',
     applies: ({ own, fenced }, { client }) =>
       client.includes('postgres.js') &&
       own.outcome.isFromCallback === false &&
@@ -116,14 +116,14 @@ export const ALLOWED_DIFFERENCES: readonly AllowedDifference[] = [
   },
   {
     name: 'the check before COMMIT, instead of COMMIT, fails if Prisma has rolled back by itself',
-    link: 'docs/guides/transactions/errors.md#errors-that-abort-the-transaction',
+    link: 'docs/reference/transaction-errors.md#errors-that-abort-the-transaction',
     applies: ({ own, fenced }) =>
       /commit cannot be executed on a transaction that was rolled back/.test(own.outcome.message ?? '') &&
       fenced.outcome.outcome === 'not-applied',
   },
   {
     name: 'queries are refused after TypeORM has rolled back because a nested transaction could not begin',
-    link: 'docs/guides/transactions/errors.md#errors-that-abort-the-transaction',
+    link: 'docs/reference/transaction-errors.md#errors-that-abort-the-transaction',
     ownEscapes: true,
     applies: ({ own, fenced }, { client }) =>
       client === 'TypeORM' &&
@@ -134,7 +134,7 @@ export const ALLOWED_DIFFERENCES: readonly AllowedDifference[] = [
   },
   {
     name: 'with joinTransactions(), a failed nested transaction fails the call',
-    link: 'docs/guides/transactions/join-transactions.md#nested-transactions',
+    link: 'docs/integrations/join-transactions.md#nested-transactions',
     ownEscapes: true,
     applies: ({ own, fenced }, { client }) =>
       client.endsWith('joinTransactions') &&

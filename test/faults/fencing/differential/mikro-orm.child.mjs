@@ -17,7 +17,7 @@ const { EntitySchema, MikroORM, RequestContext, Utils, wrap } = await importFrom
   '@mikro-orm/postgresql',
 );
 
-const MANUAL = 'docs/guides/transactions/mikro-orm.md';
+const MANUAL = 'docs/integrations/mikro-orm.md';
 
 /** Where `transaction: true` may differ from `em.transactional()`, and how the test allows for it. */
 const ALLOWED = {

@@ -19,7 +19,7 @@ that it has the lock after another holder has begun to work. All columns but the
 libraries issue no fencing tokens, so the last column has no counterpart.`;
 
 const LIMIT = `No lock alone can stop a write that is already on its way (late-write), or keep a key that Redis has lost (amnesia,
-admin-deletes). Only [fencing](../guides/fencing.md) protects the data then. An ordinary pause can also hit such a write
+admin-deletes). Only [fencing](fencing.md) protects the data then. An ordinary pause can also hit such a write
 by chance. After a lost key, a race between the next extension and the next waiter decides, so these counts vary.`;
 
 const LIVENESS = `**Injections in which the holder was notified of a loss / the longest time in which nobody worked** (median, in ms). A holder

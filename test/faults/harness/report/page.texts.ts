@@ -93,7 +93,7 @@ saw no violation.
   fencing check rejects new holders until you call \`resetFence\`, and a reused token can admit a stale holder. The
   checker accepts smaller tokens and lost fenced writes in this cell.
 - **A slow network can cost a holder its lease on MongoDB and Cassandra** (F25). These backends need a
-  [lease of 30 round trips](../guides/custom-backends.md#limits), and the fault leaves only 6. The checker accepts lost
+  [lease of 30 round trips](../backends/custom-backends.md#limits), and the fault leaves only 6. The checker accepts lost
   leases in these cells. The holder must still be notified in time, and holders must not overlap.
 - **A call with \`wait: 0\` can take four operation timeouts on MongoDB** while the primary does not respond (F45),
   because a write that times out is followed by a read.

@@ -24,7 +24,7 @@ export function renderSummary(cells: readonly Cell[]): string {
     ...failed.map((cell) => `**${getCellId(cell)} failed:** ${formatRuleCounts(cell.violations)}.`),
     ...repeated.map(describeEarlierFailures),
     `The runs had ${total(({ faults }) => faults)} injections, ${total(({ grants }) => grants)} grants and ${total(({ losses }) => losses)} lost leases.`,
-    `**Fenced writes lost: ${total(({ fencedLost }) => fencedLost)}${where}.** The [fencing check](../guides/fencing.md) rejected ${total(({ staleRefused }) => staleRefused)} stale reads and writes.`,
+    `**Fenced writes lost: ${total(({ fencedLost }) => fencedLost)}${where}.** The [fencing check](fencing.md) rejected ${total(({ staleRefused }) => staleRefused)} stale reads and writes.`,
     `Unfenced writes lost: ${total(({ plainLost }) => plainLost)}. The workload keeps writing after it has lost a lease, to show what fencing prevents.`,
     `Timing checks excused by [machine stalls](#machine-stalls): ${total(({ stallExcuses }) => stallExcuses)}.${stallNote}`,
   ];

@@ -1,4 +1,4 @@
-// The code of docs/guides/payments.md, compiled from the page.
+// The code of docs/recipes/payments.md, compiled from the page.
 import { rm } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { ConflictException, type INestApplication, type Type } from '@nestjs/common';

@@ -12,7 +12,7 @@ afterAll(() => server.stop());
 
 it('the guide shows exactly the adapter that this spec runs', async () => {
   const adapter = await readFile(new URL('redis.adapter.ts', import.meta.url), 'utf8');
-  expect(await readFile('docs/guides/custom-backends.md', 'utf8')).toContain(`\`\`\`ts\n${adapter}\`\`\`\n`);
+  expect(await readFile('docs/backends/custom-backends.md', 'utf8')).toContain(`\`\`\`ts\n${adapter}\`\`\`\n`);
 });
 
 describeLockBackend(

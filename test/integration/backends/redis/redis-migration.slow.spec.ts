@@ -1,4 +1,4 @@
-// Runs the configurations of docs/guides/migrating.md beside the libraries that they replace. The options are read from
+// Runs the configurations of docs/recipes/migrating.md beside the libraries that they replace. The options are read from
 // the page. test/faults/redis covers contention between processes, and fairness.
 import { randomUUID } from 'node:crypto';
 import { Injectable } from '@nestjs/common';
@@ -17,7 +17,7 @@ import { pollUntil } from '../../../support/timing/poll-until.js';
 // One test shows that a template and a key function give different keys.
 allowWarnings(/locked both "order:eu%3A7" and "order:eu:7"/);
 
-const PAGE = 'docs/guides/migrating.md';
+const PAGE = 'docs/recipes/migrating.md';
 const KEY = 'order:7';
 const ONE_ATTEMPT = { acquireAttemptsLimit: 1 };
 

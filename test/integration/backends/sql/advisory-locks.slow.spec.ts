@@ -1,4 +1,4 @@
-// Runs the SQL and the code of docs/guides/advisory-locks.md on concurrent PostgreSQL connections.
+// Runs the SQL and the code of docs/recipes/advisory-locks.md on concurrent PostgreSQL connections.
 import { compileFunction } from 'node:vm';
 import pg from 'pg';
 import { postgres } from '../../../../lib/backends/sql/postgres/index.js';
@@ -7,7 +7,7 @@ import { readCodeBlocks } from '../../../support/manual.js';
 import { type SqlServer, startPostgres } from '../../../support/servers/sql-server.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
 
-const PAGE = 'docs/guides/advisory-locks.md';
+const PAGE = 'docs/recipes/advisory-locks.md';
 const [transaction = ''] = await readCodeBlocks(PAGE, 'Lock within one transaction');
 const [begin = '', commit = ''] = transaction.split(/^--.*$/m);
 const [bothLocks = '', leaseOnly = ''] = await readCodeBlocks(PAGE, 'To a lease');

@@ -1,4 +1,4 @@
-/* Names for docs/guides/jobs/one-time-tasks.md. */
+/* Names for docs/recipes/one-time-tasks.md. */
 export * from './any.js';
 
 export const seed = (): Promise<void> => Promise.resolve();

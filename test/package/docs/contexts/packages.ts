@@ -1,3 +1,3 @@
-/* The packages whose exports snippets may use without an import, as docs/guides/getting-started.md explains. */
+/* The packages whose exports snippets may use without an import, as docs/guides/quick-start.md explains. */
 export * from 'nestjs-locked';
 export * from '@nestjs/common';

@@ -10,7 +10,7 @@ export { Order } from '../../../../sample-app/src/orders/order.entity.js';
 export { type PaymentStatus, RETRY_WINDOW_MS } from '../../../../sample-app/src/orders/payments.service.js';
 export { type Outcome, PlaceOrderDto } from '../../../../sample-app/src/orders/place-order.dto.js';
 export type { Reservation } from '../../../../sample-app/src/orders/reservations.service.js';
-export * from './protect-a-write.js';
+export * from './database-writes.js';
 
 @Controller()
 export class ShopController {}

@@ -50,7 +50,7 @@ async function expectEarlyCommit({ client, database, run, takeWarnings }: Contex
   for (const warning of takeWarnings()) expect(warning).toContain('committed a fenced transaction early');
 }
 
-/** Where a client departs from a rule, and what it does instead. The comments name the page in docs/guides/transactions. */
+/** Where a client departs from a rule, and what it does instead. The comments name the page in docs/integrations. */
 export const EXCEPTIONS: readonly Exception[] = [
   // mongodb.md
   {
