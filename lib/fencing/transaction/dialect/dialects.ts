@@ -1,3 +1,5 @@
+// The SQL that a fenced transaction sends on PostgreSQL and on MySQL or MariaDB, and what its results mean.
+
 import { LockUsageError } from '../../../core/contract/errors.js';
 import type { SqlEngine } from '../../../sql-common/engine.js';
 import {
@@ -55,9 +57,11 @@ export function createPostgresDialect(hasTransactionIds: boolean, usesTimeouts =
     openCheck: 'SAVEPOINT nestjs_locked',
     isOpen: () => true,
     // The status is "in progress" if a test has put the transaction into a savepoint of its own.
-    hasCommitted: async (query) =>
-      !hasTransactionIds ||
-      getFirstRow(await query(`SELECT txid_status(${BigInt(String(txid))}) AS status`))['status'] !== 'aborted',
+    async hasCommitted(query) {
+      if (!hasTransactionIds) return true;
+      const { status } = getFirstRow(await query(`SELECT txid_status(${BigInt(String(txid))}) AS status`));
+      return status !== 'aborted';
+    },
   });
   return {
     engine: 'postgres',
@@ -95,10 +99,13 @@ export function createMysqlDialect(version: string, hasCompounds: boolean): Dial
 
 /** The fencing check has changed `row`, and a rollback undoes that change. */
 export function describeMysqlFences(table: string, fence: readonly FencingToken[], row: Row): RaisedFences {
-  const read = ({ token = -1, raised = -1 }: Row) => ({ token: BigInt(String(token)), raised: BigInt(String(raised)) });
   const hasChange = (result: unknown): boolean | undefined => {
-    const [written, stored] = [read(row), read(getFirstRow(result))];
-    return stored.token > written.token ? undefined : stored.token === written.token && stored.raised >= written.raised;
+    const written = readFence(row);
+    const stored = readFence(getFirstRow(result));
+    // A later holder has overwritten the row, which then says nothing about this transaction.
+    const isOverwritten = stored.token > written.token;
+    if (isOverwritten) return undefined;
+    return stored.token === written.token && stored.raised >= written.raised;
   };
   return {
     openCheck: buildMysqlRead(table, fence),
@@ -107,28 +114,49 @@ export function describeMysqlFences(table: string, fence: readonly FencingToken[
   };
 }
 
+/** A missing row counts as lower than any stored one. */
+function readFence({ token = -1, raised = -1 }: Row): { token: bigint; raised: bigint } {
+  return { token: BigInt(String(token)), raised: BigInt(String(raised)) };
+}
+
+/** A session variable of MySQL, and its value during a fenced transaction. */
+interface Setting {
+  readonly name: string;
+  readonly value: number;
+}
+
 function createMysqlSession(version: string, timeoutMs: number): SessionSettings {
   const isMariadb = /mariadb/i.test(version);
+  const hasOldVariableName = isMariadb && /^(10|11\.0)\./.test(version);
   const seconds = Math.max(1, Math.ceil(timeoutMs / 1000));
-  const readOnly = isMariadb && /^(10|11\.0)\./.test(version) ? 'tx_read_only' : 'transaction_read_only';
-  const settings = Object.entries({
-    // The fencing check writes, so MariaDB's timeout for write transactions would take precedence.
-    ...(isMariadb
-      ? { idle_transaction_timeout: seconds, idle_write_transaction_timeout: seconds }
-      : { wait_timeout: seconds }),
-    innodb_lock_wait_timeout: seconds,
-    autocommit: 0,
-    // Affects only later transactions. Should the session be used without being restored, writes fail instead of being lost.
-    [readOnly]: 1,
-  });
-  const resets = settings.map(([name]) => `SESSION ${name} = @nestjs_locked_${name}`);
+  // The fencing check writes, so MariaDB's timeout for write transactions would take precedence.
+  const idleTimeouts = isMariadb ? ['idle_transaction_timeout', 'idle_write_transaction_timeout'] : ['wait_timeout'];
+  const timeouts = [...idleTimeouts, 'innodb_lock_wait_timeout'].map((name) => ({ name, value: seconds }));
+  const autocommit: Setting = { name: 'autocommit', value: 0 };
+  // Affects only later transactions. Should the session be used without being restored, writes fail instead of being lost.
+  const readOnly: Setting = { name: hasOldVariableName ? 'tx_read_only' : 'transaction_read_only', value: 1 };
+  const all = [...timeouts, autocommit, readOnly];
   return {
-    apply: `SET ${settings.map(([name, value]) => `@nestjs_locked_${name} = @@SESSION.${name}, SESSION ${name} = ${value}`).join(', ')}`,
-    reset: `SET ${resets.join(', ')}`,
+    apply: buildApply(all),
+    reset: buildRestore(all),
     // The client accepts queries until its own COMMIT or ROLLBACK. The chained transaction keeps them read-only until then.
     // Restoring autocommit would end it, so that comes first. MySQL cannot prepare START TRANSACTION.
-    restore: [`SET ${resets.slice(0, -1).join(', ')}`, 'ROLLBACK AND CHAIN', `SET ${resets.slice(-1).join()}`],
+    restore: [buildRestore([...timeouts, autocommit]), 'ROLLBACK AND CHAIN', buildRestore([readOnly])],
   };
+}
+
+/** Saves the session's value of each setting in a user variable, and then changes it. */
+function buildApply(settings: readonly Setting[]): string {
+  const assignments = settings.map(
+    ({ name, value }) => `@nestjs_locked_${name} = @@SESSION.${name}, SESSION ${name} = ${value}`,
+  );
+  return `SET ${assignments.join(', ')}`;
+}
+
+/** Puts back the values that the statement of {@link buildApply} has saved. */
+function buildRestore(settings: readonly Setting[]): string {
+  const assignments = settings.map(({ name }) => `SESSION ${name} = @nestjs_locked_${name}`);
+  return `SET ${assignments.join(', ')}`;
 }
 
 export function createUnsupportedError(cause?: unknown): LockUsageError {
