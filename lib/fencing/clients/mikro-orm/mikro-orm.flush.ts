@@ -1,4 +1,7 @@
 // A joined method flushes at its end, as it would in its own transaction. Otherwise the next one's SQL misses its changes.
+//
+// A flush writes all changes of the manager, including those of the method's caller. It is therefore left out if the
+// caller had unflushed changes before the method, or may still complete an entity. A later flush then writes them all.
 
 import { hasMethods, type Methods } from '../../transaction/client/transaction-client.js';
 import { createConflictError, type GuardedManager, guardFlushes } from './mikro-orm.branches.js';
@@ -10,6 +13,9 @@ import {
   isChanged,
   isNew,
   listEntities,
+  type Metadata,
+  type Property,
+  type Values,
 } from './mikro-orm.entity.js';
 
 type Manager = GuardedManager & Methods<'flush'>;
@@ -18,39 +24,41 @@ type Manager = GuardedManager & Methods<'flush'>;
 const OPTIONAL_FLAGS = ['nullable', 'autoincrement', 'onCreate', 'generated', 'default', 'defaultRaw'];
 
 /**
- * Does not flush changes that the caller has begun, or that it may still complete.
+ * Runs the body of a joined method, and then flushes if that is safe.
  *
  * @param em The manager of the transaction `tx`, or of a savepoint in it.
  */
 export async function flushAfter(em: Manager, tx: object, body: () => unknown): Promise<unknown> {
   const guard = guardFlushes(em, tx);
-  if (hasChanges(em)) return await body();
+  const hasChangesOfCaller = hasChanges(em);
+  if (hasChangesOfCaller) return await body();
   const result = await body();
-  // A queued flush would begin long after the following check.
+  // MikroORM would queue this flush behind a running one, so it would begin long after the following check.
   while (guard?.isFlushingElsewhere) await guard.waitForFlush();
-  if (isComplete(em)) await flush(em);
+  if (areChangesComplete(em)) await flush(em);
   return result;
 }
 
 async function flush(em: Manager): Promise<void> {
-  const checked = new Set(listEntities(em));
+  const checkedEntities = new Set(listEntities(em));
   try {
     await em.flush();
   } catch (error) {
     if (!(error instanceof Error)) throw error;
     // A hook has called the method, and the running flush cannot be nested. The next one writes the changes.
-    if (error.message.includes('from inside lifecycle hook')) return;
+    const isCalledByHook = error.message.includes('from inside lifecycle hook');
+    if (isCalledByHook) return;
+    const invalid = findInvalidEntity(error);
+    if (!invalid) throw error;
     // Another branch may have begun an entity while the flush awaited its `beforeFlush` subscribers.
-    const invalid = error.name === 'ValidationError' ? getTarget(Reflect.get(error, 'entity')) : undefined;
-    const isBegun = invalid !== undefined && !checked.has(invalid) && lacksValue(em, invalid);
-    throw isBegun ? createConflictError(invalid, 'had not completed', { cause: error }) : error;
+    const wasBegunMeanwhile = !checkedEntities.has(invalid) && lacksRequiredValue(em, invalid);
+    throw wasBegunMeanwhile ? createConflictError(invalid, 'had not completed', { cause: error }) : error;
   }
 }
 
-function isComplete(em: Manager): boolean {
-  // The caller may still move an orphan to another owner.
-  if (em.getUnitOfWork(false).getOrphanRemoveStack().size > 0) return false;
-  return !listEntities(em).some((entity) => lacksValue(em, entity) || (isNew(entity) && derivesValues(em, entity)));
+/** Returns the entity that has failed MikroORM's validation, if that is the cause of `error`. */
+function findInvalidEntity(error: Error): Entity | undefined {
+  return error.name === 'ValidationError' ? getTarget(Reflect.get(error, 'entity')) : undefined;
 }
 
 function hasChanges(em: EntityOwner): boolean {
@@ -59,23 +67,64 @@ function hasChanges(em: EntityOwner): boolean {
   return hasRemovals || listEntities(em).some((entity) => isChanged(em, entity));
 }
 
-/** A stored entity lacks only a value that was set to `null`. */
-function lacksValue(em: EntityOwner, entity: Entity): boolean {
-  const { __meta: meta, __originalEntityData: stored } = getState(entity);
-  return meta.props.some((prop) => {
-    const { name, kind, persist, embedded } = prop;
-    if (persist === false || ['1:m', 'm:n'].includes(kind) || name === meta.root.discriminatorColumn) return false;
-    const own = embedded && isNew(entity) ? em.getComparator().prepareEntity(entity)[name] : entity[name];
-    // A lazy value with `ref: true` has a wrapper.
-    const value = hasMethods(own, 'unwrap', 'bind') ? (own as Methods<'unwrap', unknown>).unwrap() : own;
-    const isMissing = isNew(entity) ? (value ?? null) === null : value === null && stored?.[name] !== null;
-    return isMissing && !OPTIONAL_FLAGS.some((flag) => Reflect.get(prop, flag));
-  });
+function areChangesComplete(em: Manager): boolean {
+  // The caller may still move an orphan to another owner.
+  const hasOrphans = em.getUnitOfWork(false).getOrphanRemoveStack().size > 0;
+  if (hasOrphans) return false;
+  return !listEntities(em).some((entity) => mayBeIncomplete(em, entity));
+}
+
+function mayBeIncomplete(em: Manager, entity: Entity): boolean {
+  if (lacksRequiredValue(em, entity)) return true;
+  return isNew(entity) && derivesValuesOnInsert(em, entity);
 }
 
 /** Such a hook runs only once, so it would miss a value that the caller sets later, such as a password to hash. */
-function derivesValues(em: Manager, entity: Entity): boolean {
+function derivesValuesOnInsert(em: Manager, entity: Entity): boolean {
   const { __meta: meta } = getState(entity);
-  const hasHook = em.getEventManager().hasListeners('beforeCreate', meta);
-  return hasHook || meta.props.some(({ onCreate }) => (onCreate?.length ?? 0) > 0);
+  const hasBeforeCreateHook = em.getEventManager().hasListeners('beforeCreate', meta);
+  return hasBeforeCreateHook || meta.props.some(hasOnCreateThatReadsEntity);
+}
+
+/** An `onCreate` function without a parameter, such as `() => new Date()`, does not depend on other values. */
+function hasOnCreateThatReadsEntity({ onCreate }: Property): boolean {
+  const parameterCount = onCreate?.length ?? 0;
+  return parameterCount > 0;
+}
+
+function lacksRequiredValue(em: EntityOwner, entity: Entity): boolean {
+  const { __meta: meta, __originalEntityData: snapshot } = getState(entity);
+  return meta.props.some((property) => {
+    if (!isSetByApplication(property, meta)) return false;
+    return isValueMissing(em, entity, property, snapshot) && !isOptional(property);
+  });
+}
+
+/** Whether the property is stored in the entity's own row, with a value that the application assigns. */
+function isSetByApplication({ name, kind, persist }: Property, meta: Metadata): boolean {
+  const isVirtual = persist === false;
+  const isCollection = kind === '1:m' || kind === 'm:n';
+  const isDiscriminator = name === meta.root.discriminatorColumn;
+  return !isVirtual && !isCollection && !isDiscriminator;
+}
+
+function isOptional(property: Property): boolean {
+  return OPTIONAL_FLAGS.some((flag) => Reflect.get(property, flag));
+}
+
+/** @param snapshot The entity's values in the database. */
+function isValueMissing(em: EntityOwner, entity: Entity, property: Property, snapshot: Values | undefined): boolean {
+  const value = readValue(em, entity, property);
+  if (isNew(entity)) return value === undefined || value === null;
+  // In a stored entity, `undefined` means that the value is not loaded. It lacks only one that was set to `null`.
+  return value === null && snapshot?.[property.name] !== null;
+}
+
+function readValue(em: EntityOwner, entity: Entity, { name, embedded }: Property): unknown {
+  // Only a snapshot has the values of an embeddable under the names of their properties.
+  const values = embedded && isNew(entity) ? em.getComparator().prepareEntity(entity) : entity;
+  const value = values[name];
+  // A lazy value with `ref: true` has a wrapper.
+  const isWrapped = hasMethods(value, 'unwrap', 'bind');
+  return isWrapped ? (value as Methods<'unwrap', unknown>).unwrap() : value;
 }
