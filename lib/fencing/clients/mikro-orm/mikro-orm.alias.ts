@@ -30,7 +30,8 @@ export function forwardToOriginal(alias: Entity, getCurrent: () => EntityOwner):
     set: (isInitialized: boolean) => (getState(original).__initialized ||= isInitialized),
   });
   for (const { name, mappedBy, inversedBy } of listProperties(alias)) {
-    const [collection, otherSide] = [alias[name], mappedBy ?? inversedBy];
+    const collection = alias[name];
+    const otherSide = mappedBy ?? inversedBy;
     if (isCollection(collection) && collection !== original[name])
       forwardCollection(collection, original[name] as Collection);
     Object.defineProperty(alias, name, {
@@ -50,10 +51,10 @@ export function forwardToOriginal(alias: Entity, getCurrent: () => EntityOwner):
   // original too, or if the original has lost its snapshot because its row was deleted.
   Object.defineProperty(getState(alias), '__originalEntityData', {
     get() {
-      const [current, snapshot] = [getCurrent(), getState(original).__originalEntityData];
-      return snapshot && findManaged(current, original) !== original
-        ? snapshot
-        : current.getComparator().prepareEntity(alias);
+      const current = getCurrent();
+      const snapshot = getState(original).__originalEntityData;
+      const isWrittenThroughAlias = Boolean(snapshot) && findManaged(current, original) !== original;
+      return isWrittenThroughAlias ? snapshot : current.getComparator().prepareEntity(alias);
     },
     set: (values: Values) => (getState(original).__originalEntityData = values),
     configurable: true,
@@ -77,7 +78,8 @@ const accepting = new WeakSet<object>();
 export function acceptAliases(original: Entity, request: EntityOwner): void {
   resolveArguments(request.getUnitOfWork(false), ['remove', 'scheduleOrphanRemoval', 'cancelOrphanRemoval']);
   for (const { name, kind, mappedBy, inversedBy } of listProperties(original)) {
-    const [value, otherSide] = [original[name], mappedBy ?? inversedBy];
+    const value = original[name];
+    const otherSide = mappedBy ?? inversedBy;
     if (!otherSide || kind === '1:m') continue;
     for (const related of isCollection(value) ? value.getItems(false) : [getTarget(value)]) {
       const relation = related?.[otherSide];

@@ -82,7 +82,7 @@ function execute(tx: Manager, sql: string): Promise<unknown> {
 }
 
 async function runTransaction(em: RequestManager, work: (tx: object) => Promise<unknown>): Promise<unknown> {
-  const [request, connect] = findRequest(em);
+  const { request, connect } = findRequest(em);
   const eventManager = request.getEventManager();
   let manager: object | undefined;
   let context: unknown;
@@ -108,7 +108,10 @@ export function isInMikroOrmTransaction(em: unknown): boolean {
   const context = (em as Manager).getTransactionContext();
   // Tasks that a transaction did not await keep its context.
   const root = getRoot(em);
-  return context ? ![context.isCompleted?.(), root?.isCommitted, root?.isRolledBack].includes(true) : false;
+  if (!context) return false;
+  const hasEndedInKnex = context.isCompleted?.() === true;
+  const hasEndedInKysely = root?.isCommitted === true || root?.isRolledBack === true;
+  return !hasEndedInKnex && !hasEndedInKysely;
 }
 
 /** Returns the manager's transaction, also if the manager is in a savepoint. */
@@ -162,15 +165,17 @@ function refuseManualControl(em: Manager, root: Context, monitor: StatementMonit
   // Once the transaction has ended, `begin()` may start a new one. The other two would let later writes commit unfenced.
   const isRefused = (name: unknown): boolean =>
     name === 'begin' ? isInMikroOrmTransaction(em) : name === 'commit' || name === 'rollback';
-  intercept(em, 'getConnection', (args, getConnection) =>
-    !hasBegun && getRoot(em) === root
-      ? createView(getConnection(...args) as object, (name) => (isRefused(name) ? refuse : undefined))
-      : getConnection(...args),
-  );
+  intercept(em, 'getConnection', (args, getConnection) => {
+    const usesFencedTransaction = !hasBegun && getRoot(em) === root;
+    const connection = getConnection(...args) as object;
+    if (!usesFencedTransaction) return connection;
+    return createView(connection, (name) => (isRefused(name) ? refuse : undefined));
+  });
   intercept(em, 'fork', (args, fork) => {
     const forked = fork(...args) as Manager;
     // A later fork must not keep the ended transaction alive.
-    return monitor.isLate && getRoot(forked) !== root ? forked : refuseManualControl(forked, root, monitor);
+    const isUnrelated = monitor.isLate && getRoot(forked) !== root;
+    return isUnrelated ? forked : refuseManualControl(forked, root, monitor);
   });
   return em;
 }

@@ -44,9 +44,12 @@ export class CollectionKeeper {
       const contents = readContents(collection);
       this.#written.set(collection, contents);
       this.#unwritten.delete(collection);
-      // The statement needs the row of a many-to-many item, and the primary key of any other.
-      const isUnusable = (item: Entity): boolean =>
-        isNew(item) && !planned.has(item) && (collection.property.kind === 'm:n' || !getState(item).hasPrimaryKey());
+      const isUnusable = (item: Entity): boolean => {
+        const getsNoRow = isNew(item) && !planned.has(item);
+        if (!getsNoRow) return false;
+        // The statement needs the row of a many-to-many item, and the primary key of any other.
+        return collection.property.kind === 'm:n' || !getState(item).hasPrimaryKey();
+      };
       if (contents.items.some(isUnusable)) throw this.#reportChange(collection);
     }
   }
@@ -65,7 +68,8 @@ export class CollectionKeeper {
     // Until the flush has inserted the new items of a cycle, the entity has an empty substitute, which the flush drops.
     for (const [entity, name, original] of getUnitOfWork(this.#em).getExtraUpdates()) {
       const current = typeof name === 'string' ? entity[name] : undefined;
-      if (isCollection(current) && current !== original && current.isDirty()) this.#reportChange(current);
+      const isSubstitute = isCollection(current) && current !== original;
+      if (isSubstitute && current.isDirty()) this.#reportChange(current);
     }
   }
 
@@ -75,14 +79,17 @@ export class CollectionKeeper {
     const deleted = new Set(deletions.map(({ entity }) => entity));
     const listRemaining = (items: readonly Entity[] = []): Entity[] => items.filter((item) => !deleted.has(item));
     for (const [collection, { items, isInitialized }] of this.#written) {
-      if (collection.property.kind !== 'm:n' || collection.isInitialized() !== isInitialized) continue;
+      if (collection.property.kind !== 'm:n') continue;
+      const wasLoadedMeanwhile = collection.isInitialized() !== isInitialized;
+      if (wasLoadedMeanwhile) continue;
       const markedAsStored = this.#unwritten.get(collection)?.snapshot ?? collection.getSnapshot();
       // It is unknown whether the flush has read the collection before or after such a change.
       if (!haveSameItems(listRemaining(items), listRemaining(markedAsStored))) this.#reportChange(collection);
     }
     for (const [collection, { snapshot, isInitialized }] of this.#unwritten) {
       // Loading a collection keeps its changes, and replaces its snapshot.
-      if (collection.isInitialized() !== isInitialized || deleted.has(collection.owner)) continue;
+      const wasLoadedMeanwhile = collection.isInitialized() !== isInitialized;
+      if (wasLoadedMeanwhile || deleted.has(collection.owner)) continue;
       if (snapshot) setStored(collection, listRemaining(this.#addWritesOfOtherSide(collection, snapshot)));
       else if (collection.getSnapshot()) this.#repeatReplacement(collection);
     }
@@ -152,5 +159,6 @@ function setStored(collection: Collection, stored: readonly Entity[]): void {
   snapshot.length = 0;
   for (const item of stored) snapshot.push(item);
   const items = collection.getItems(false);
-  if (items.length !== stored.length || items.some((item, index) => item !== stored[index])) collection.setDirty(true);
+  const differsFromStored = items.length !== stored.length || items.some((item, index) => item !== stored[index]);
+  if (differsFromStored) collection.setDirty(true);
 }

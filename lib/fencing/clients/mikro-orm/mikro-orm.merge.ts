@@ -38,7 +38,8 @@ interface MergeOptions {
 
 export function mergeEntities(tx: EntityOwner, request: EntityOwner, options: MergeOptions): void {
   const { deleted, addsEntities, getCurrent } = options;
-  const [identityMap, comparator] = [getIdentityMap(request), request.getComparator()];
+  const identityMap = getIdentityMap(request);
+  const comparator = request.getComparator();
   const entities = [...getIdentityMap(tx)].map(getOriginal);
   if (!hasKnownState(entities)) return;
   const pairs = entities.flatMap((fresh) => {
@@ -75,7 +76,8 @@ function listSnapshotKeys({ name, embeddedProps = {} }: Property): string[] {
 }
 
 function mergeColumns(own: Entity, fresh: Entity, comparator: Comparator): void {
-  const [state, freshState] = [getState(own), getState(fresh)];
+  const state = getState(own);
+  const freshState = getState(fresh);
   state.__initialized ||= freshState.__initialized;
   if (freshState.__populated !== undefined) state.__populated = freshState.__populated;
   // A reference has the base class until its row is loaded.
@@ -89,8 +91,10 @@ function mergeColumns(own: Entity, fresh: Entity, comparator: Comparator): void 
 
   const merge = (target: Values, source: Values, property: Property): void => {
     const field = property.embedded?.[1] ?? property.name;
-    if (property.embeddedProps && !property.object && haveSameClass(target[field], source[field])) {
-      for (const child of Object.values(property.embeddedProps))
+    // An embeddable that is not stored as JSON has a column for each of its properties.
+    const embeddedColumns = property.object ? undefined : property.embeddedProps;
+    if (embeddedColumns && haveSameClass(target[field], source[field])) {
+      for (const child of Object.values(embeddedColumns))
         merge(target[field] as Values, source[field] as Values, child);
       return;
     }
@@ -99,7 +103,9 @@ function mergeColumns(own: Entity, fresh: Entity, comparator: Comparator): void 
     const isWritable = state.__meta.comparableProps.some(({ name }) => name === property.name);
     const isMissing = isUnloaded(target[field]) && listSnapshotKeys(property).every((key) => before[key] === undefined);
     const isLoaded = keys.length > 0 || source[field] !== undefined;
-    if (!(isWritable && !isMissing ? keys.some((key) => changes.includes(key)) : isLoaded)) return;
+    const mayHaveUnflushedChange = isWritable && !isMissing;
+    const takesFreshValue = mayHaveUnflushedChange ? keys.some((key) => changes.includes(key)) : isLoaded;
+    if (!takesFreshValue) return;
     if (target === own && property.kind !== 'scalar') moveRelation(own, property, resolveAlias(source[field]));
     else target[field] = source[field];
     for (const key of listSnapshotKeys(property)) before[key] = after[key];
@@ -136,14 +142,17 @@ function mergeRelations(own: Entity, fresh: Entity, request: EntityOwner): void 
       mergeCollection(own[name] as Collection, value, request);
       continue;
     }
+    const isInverseSide = mappedBy !== undefined;
+    const isLoaded = value !== undefined || loaded.has(name);
     // A change to the inverse side of a one-to-one relation shows only in the column of its old or new owner.
-    const isRefreshed =
-      mappedBy !== undefined &&
-      (value !== undefined || loaded.has(name)) &&
-      ![own[name], value].some((owner) => isUnflushed(getTarget(resolveAlias(owner)), mappedBy, comparator));
-    const merged = resolveAlias(isRefreshed ? value : own[name]);
+    const takesFreshValue = isInverseSide && isLoaded && !hasUnflushedOwner([own[name], value], mappedBy, comparator);
+    const merged = resolveAlias(takesFreshValue ? value : own[name]);
     if (merged !== own[name]) setRelation(own, name, merged);
   }
+}
+
+function hasUnflushedOwner(owners: readonly unknown[], mappedBy: string, comparator: Comparator): boolean {
+  return owners.some((owner) => isUnflushed(getTarget(resolveAlias(owner)), mappedBy, comparator));
 }
 
 function isUnflushed(entity: Entity | undefined, name: string, comparator: Comparator): boolean {
@@ -156,8 +165,10 @@ function isUnflushedItem(collection: Collection, item: Entity, request: EntityOw
   const { mappedBy } = collection.property;
   // An inverse side can stay dirty after a flush, so the owning side decides if it is loaded.
   if (mappedBy && getState(item).__initialized) {
-    const [owningSide, unitOfWork] = [item[mappedBy], request.getUnitOfWork(false)];
-    if (unitOfWork.getRemoveStack().has(item) || unitOfWork.getOrphanRemoveStack().has(item)) return true;
+    const owningSide = item[mappedBy];
+    const unitOfWork = request.getUnitOfWork(false);
+    const awaitsRemoval = unitOfWork.getRemoveStack().has(item) || unitOfWork.getOrphanRemoveStack().has(item);
+    if (awaitsRemoval) return true;
     if (!isCollection(owningSide)) return isUnflushed(item, mappedBy, request.getComparator());
     if (owningSide.isInitialized()) return isUnflushedItem(owningSide, collection.owner, request);
   }
@@ -167,16 +178,21 @@ function isUnflushedItem(collection: Collection, item: Entity, request: EntityOw
 
 /** Fills `own` with the stored items, except for its unflushed additions and removals. */
 function mergeCollection(own: Collection, fresh: Collection, request: EntityOwner): void {
-  if (!fresh.isInitialized() || (own.isDirty() && !own.getSnapshot())) return;
-  if (own === fresh && own.getItems(false).every((item) => item === getOriginal(item))) return;
+  if (!fresh.isInitialized()) return;
+  const awaitsReplacement = own.isDirty() && !own.getSnapshot();
+  if (awaitsReplacement) return;
+  const isAlreadyMerged = own === fresh && own.getItems(false).every((item) => item === getOriginal(item));
+  if (isAlreadyMerged) return;
   const stored = new Set(fresh.getItems(false).map(getOriginal));
   const current = new Set(own.getItems(false).map(getOriginal));
   const isPopulated = fresh.shouldPopulate(true);
   // The argument makes no difference after a call of `populated()`.
-  if (fresh.isInitialized(true) && isPopulated === fresh.shouldPopulate(false)) own.populated(isPopulated);
+  const hasPopulatedFlag = fresh.isInitialized(true) && isPopulated === fresh.shouldPopulate(false);
+  if (hasPopulatedFlag) own.populated(isPopulated);
   acceptAliasItems(own);
   // With `fixedOrder`, the order of the items can be an unflushed change too.
-  if (!own.property.mappedBy && own.isInitialized() && own.isDirty() && hasSnapshot(own, [...stored])) return;
+  const isChangedOwningSide = !own.property.mappedBy && own.isInitialized() && own.isDirty();
+  if (isChangedOwningSide && hasSnapshot(own, [...stored])) return;
   const kept = [...stored].filter((item) => current.has(item) || !isUnflushedItem(own, item, request));
   const added = [...current].filter((item) => !stored.has(item) && isUnflushedItem(own, item, request));
   // Hydrating with the items would change their side of the relation, and cancel their pending removal.

@@ -94,10 +94,11 @@ export class PendingKeeper {
   /** Returns the work that other branches have added. A changed entity is included so that a query flushes it first. */
   listAdded(): Pending {
     const uow = this.#uow;
-    const isAdded = (entity: Entity): boolean =>
-      isNew(entity)
-        ? !this.#ownCreations.has(entity)
-        : uow.shouldAutoFlush(getState(entity).__meta) && isChanged(this.#em, entity);
+    const isAdded = (entity: Entity): boolean => {
+      if (isNew(entity)) return !this.#ownCreations.has(entity);
+      const isTypeQueued = uow.shouldAutoFlush(getState(entity).__meta);
+      return isTypeQueued && isChanged(this.#em, entity);
+    };
     return {
       persisted: [...uow.getPersistStack()].filter(isAdded),
       removed: [...uow.getRemoveStack()].filter((entity) => !this.#ownRemovals.has(entity)),
@@ -110,8 +111,8 @@ export class PendingKeeper {
     // Before that, the work of other branches cannot be told from that of subscribers.
     if (!this.#queuedType) return;
     const { persisted, removed, orphans } = this.listAdded();
-    const [lost] = [...persisted.filter(isNew), ...removed, ...orphans, ...this.#listForgotten()];
-    if (lost) this.#reportConflict(lost, 'created or removed');
+    const lost = [...persisted.filter(isNew), ...removed, ...orphans, ...this.#listForgotten()];
+    if (lost[0]) this.#reportConflict(lost[0], 'created or removed');
   }
 
   #isRemoved(entity: Entity): boolean {

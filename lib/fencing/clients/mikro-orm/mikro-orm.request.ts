@@ -49,25 +49,31 @@ export function runWithManager<T>(em: object, injected: RequestManager, work: ()
 /** Called with the outcome of a transaction. */
 export type Cleanup = (hasCommitted: boolean) => void;
 
+interface FoundRequest {
+  /** The manager to fork. */
+  readonly request: RequestManager;
+  /** Connects the transaction's manager to the request. */
+  readonly connect: (tx: RequestManager) => Cleanup[];
+}
+
 /**
  * Must be called before the transaction.
  *
  * @param em The registered manager.
- * @returns the manager to fork, and a function that connects the transaction's manager to the request
  */
-export function findRequest(em: RequestManager): [RequestManager, connect: (tx: RequestManager) => Cleanup[]] {
+export function findRequest(em: RequestManager): FoundRequest {
   const stored = injectedManager.getStore();
   const injected = stored && clientAliases.get(stored) === em ? stored : em;
   const request = injected.getContext(false);
   // An event handler can inherit the manager of its publisher's transaction.
-  if (request.getTransactionContext()) return [request, () => []];
-  return [
-    request,
-    (tx) => [
-      ...(injected === em || injected.getContext(false) === tx ? [] : [warnOnUse(injected, tx)]),
-      mergeAfterCommit(tx, request, em),
-    ],
-  ];
+  if (request.getTransactionContext()) return { request, connect: () => [] };
+  const connect = (tx: RequestManager): Cleanup[] => {
+    const ignoresTransaction = injected !== em && injected.getContext(false) !== tx;
+    const cleanups: Cleanup[] = ignoresTransaction ? [warnOnUse(injected, tx)] : [];
+    cleanups.push(mergeAfterCommit(tx, request, em));
+    return cleanups;
+  };
+  return { request, connect };
 }
 
 /** For the manager of each transaction: the request's rows that a savepoint has deleted, and all confirmed deletions. */

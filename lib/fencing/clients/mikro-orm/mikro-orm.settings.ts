@@ -40,8 +40,9 @@ export function watchFilters(em: RequestManager): void {
 /** Whether queries on `em` may see other rows in the current async context than outside of any request. */
 export function hasOwnSettings(em: RequestManager): boolean {
   const manager = em.getContext(false);
-  const [shared, sharedSettings] = runInRootContext(() => [em.getContext(false), read(em)]);
-  return manager !== shared && (filteredManagers.has(manager) || !isDeepStrictEqual(read(manager), sharedSettings));
+  const shared = runInRootContext(() => ({ manager: em.getContext(false), settings: read(em) }));
+  if (manager === shared.manager) return false;
+  return filteredManagers.has(manager) || !isDeepStrictEqual(read(manager), shared.settings);
 }
 
 function read(manager: object): unknown[] {
