@@ -117,7 +117,8 @@ function recordOrigin(tx: object, savepointOf: object | undefined, work: Work): 
 }
 
 function isVisible(tx: object | undefined): boolean {
-  const [origin, held] = [tx && origins.get(tx), getLeaseScope()];
+  const origin = tx && origins.get(tx);
+  const held = getLeaseScope();
   if (!origin || !held) return tx !== undefined;
   if (holdsOwnLock(origin) && (origin.state === 'succeeded' || isInherited(origin))) return false;
   origin.users.add(held);

@@ -48,7 +48,8 @@ export class JoinedRunner {
   static create(lender: Lender, parent: QueryRunner | undefined): QueryRunner {
     const root = lender.monitor.runner;
     const runner = new (getClass(Object.getPrototypeOf(root) as object))(lender, parent).self;
-    const [from, to] = [root, runner] as unknown as [Record<string, unknown>, Record<string, unknown>];
+    const from = root as unknown as Record<string, unknown>;
+    const to = runner as unknown as Record<string, unknown>;
     for (const name of Object.keys(root)) if (!OWN_MEMBERS.has(name)) to[name] = from[name];
     to['broadcaster'] = Reflect.construct(root.broadcaster.constructor, [runner]);
     to['manager'] = lender.dataSource.createEntityManager(runner);
