@@ -20,7 +20,9 @@ const isHandlingQuery = new ContextSlot<true>();
 const watchedClients = new WeakSet<object>();
 
 export function watchExtensions({ _originalClient: root, _extensions: extensions }: Partial<PrismaInternals>): void {
-  if (!root || extensions?.isEmpty?.() !== false || watchedClients.has(root)) return;
+  if (!root) return;
+  const hasExtensions = extensions?.isEmpty?.() === false;
+  if (!hasExtensions || watchedClients.has(root)) return;
   watchedClients.add(root);
   intercept(root, '_request', (args, request) => {
     const { transaction } = args[0] as Request;

@@ -1,3 +1,5 @@
+// The `tx` that the callback of a fenced transaction gets: a view of Prisma's own, which cannot end that transaction.
+
 import type { WatchedTransaction } from '../../transaction/client/client-adapter.js';
 import type { Method } from '../../../core/util/intercept.js';
 import { checkInternals } from '../../transaction/client/internals.js';
@@ -49,7 +51,8 @@ function createPrismaView(tx: object, monitor: StatementMonitor, nested: NestedT
   const view = new Proxy(tx, {
     get(_, name, receiver) {
       const member: unknown = Reflect.get(tx, name, receiver);
-      if (typeof member !== 'function' || (name !== '$transaction' && !PRISMA_RAW_METHODS.has(name))) return member;
+      const canEndTransaction = name === '$transaction' || PRISMA_RAW_METHODS.has(name);
+      if (typeof member !== 'function' || !canEndTransaction) return member;
       const method: Method = (...args) => Reflect.apply(member, tx, args);
       return (first: unknown, ...rest: unknown[]): unknown => {
         if (typeof first === 'function') return nest(method, first as Method, rest[0]);
