@@ -4,7 +4,8 @@ import { hasMethods, type WithMethods } from '../transaction/client/transaction-
 import { joinPool, unwrapPool } from './pools/joined.pool.js';
 import { isPgPool } from './pools/pg.client.js';
 import { joinPrismaClass, type PrismaClass } from './prisma/joined.prisma.js';
-import { getRoot, joinedClients } from './prisma/prisma.internals.js';
+import { findJoinedInstance } from './prisma/joined.registry.js';
+import { getRoot } from './prisma/prisma.internals.js';
 
 /**
  * Makes the queries of a method with `transaction: true` run in its fenced transaction, without `currentTransaction()`.
@@ -31,7 +32,7 @@ export function joinTransactions<
 
 /** Whether `client`, which may be an instance of Drizzle, joins the transactions of the registered client. */
 export function joinsTransactionsOf(client: object, registered: object): boolean {
-  if (joinedClients.has(getRoot(client))) return getRoot(client) === getRoot(registered);
+  if (findJoinedInstance(client)) return getRoot(client) === getRoot(registered);
   const pool = getFields(client)['$client'] as object;
   return unwrapPool(pool) !== pool && unwrapPool(pool) === unwrapPool(registered);
 }

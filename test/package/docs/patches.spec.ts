@@ -15,6 +15,7 @@ const OWN_OBJECTS: readonly string[] = [
   'fenced.update isTransactionActive',
   'job-callback onRevoked',
   'joined.client *',
+  'joined.nested *',
   'joined.runner *',
   'lock-error-to-http *',
   'master.shortcut resolveMaster',

@@ -12,7 +12,8 @@ import {
   type TransactionOf,
   type WithMethods,
 } from '../../transaction/client/transaction-client.js';
-import { getRoot, joinedClients } from './prisma.internals.js';
+import { findJoinedInstance } from './joined.registry.js';
+import { getRoot } from './prisma.internals.js';
 import { sendUntilRun } from './prisma.requests.js';
 import { refuseControl, watchPrisma } from './prisma.view.js';
 
@@ -30,8 +31,8 @@ export function prismaTransactions<Client extends WithMethods<'$transaction' | '
   prisma: Client,
 ): TransactionClient<TransactionOf<Client>> {
   const client = asClient<'$transaction' | '$queryRawUnsafe'>(prisma, `a PrismaClient. ${PRISMA_8}`, '$queryRawUnsafe');
-  const joined = joinedClients.get(getRoot(client));
-  if (joined) joined.isRegistered = true;
+  const joined = findJoinedInstance(client);
+  joined?.markRegistered();
   const transactions: TransactionClient<TransactionOf<Client>> = {
     client,
     transaction: (work) =>

@@ -1,36 +1,73 @@
+// The private members of Prisma that this folder uses, and how to find the root and the transaction of a client.
+
 import type { Method } from '../../../core/util/intercept.js';
 import type { FencedScope } from '../joined.client.js';
 
-/** Each query carries its transaction. A savepoint has the `id` of its transaction. Only a joined query has `joined`. */
-export type PrismaTransaction = Readonly<{ kind?: string; id?: unknown; joined?: Joined }>;
-/** `enter` runs a function in the async context of a nested transaction. */
-type Joined = FencedScope<object> & { readonly enter?: (work: Method) => unknown };
-export type Request = Readonly<{ action: string; args: unknown; transaction?: PrismaTransaction }>;
+/** The end of an error message that has named a missing member. */
+export const UNSUPPORTED = 'which joinTransactions() relies on. Upgrade nestjs-locked, or use Prisma 6 or 7.';
+
+/** The transaction of a query. Prisma passes this object from the place that builds the query to `_request()`. */
+export interface PrismaTransaction {
+  /** `itx` for an interactive transaction, which is one with a callback. */
+  readonly kind?: string;
+  /** A savepoint has the ID of its transaction. */
+  readonly id?: unknown;
+  /** Added by this package, and only if the query has joined a fenced transaction through `joinTransactions()`. */
+  readonly joined?: JoinedScope;
+}
+
+/** The fenced transaction that a query has joined. */
+export interface JoinedScope extends FencedScope<object> {
+  /** Set for a query on the `tx` of a nested `$transaction()`. Runs `task` in the async context of that call. */
+  readonly enter?: (task: Method) => unknown;
+}
+
+/** A query on its way to the database. */
+export interface Request {
+  /** The operation, such as `findMany` or `executeRaw`. */
+  readonly action: string;
+  readonly args: unknown;
+  readonly transaction?: PrismaTransaction;
+}
+
+/** Sends a query that has been built, in the given transaction or else on the pool. */
+export type StartQuery = (transaction?: PrismaTransaction) => unknown;
 
 /** A client, an extended client or a `tx`. */
-export interface PrismaInternals extends Record<'$extends' | '_createItxClient', Method> {
-  /** The object from which all extended clients and their transactions inherit. */
+export interface PrismaInternals {
+  /** The root: the object from which all extended clients and their transactions inherit. */
   readonly _originalClient: PrismaInternals;
   readonly _extensions?: { isEmpty?(): boolean };
   readonly _engine?: Record<'transaction', Method>;
   readonly _requestHandler?: { readonly dataloader?: object };
   readonly _runtimeDataModel: { readonly models: object };
   /** Builds a query, which calls `start` when it is first awaited. */
-  _createPrismaPromise: (start: (transaction?: PrismaTransaction) => unknown) => Promise<unknown> | undefined;
+  _createPrismaPromise: (start: StartQuery) => Promise<unknown> | undefined;
+  /** Creates a `tx` whose queries have the given transaction. */
+  _createItxClient: Method;
+  $extends: Method;
   $transaction(...args: unknown[]): unknown;
 }
 
-/** The joined clients, by their root. `hasOwnMethods` is set once an extension has added methods. */
-export const joinedClients = new WeakMap<
-  object,
-  { readonly service: object; isRegistered?: true; hasOwnMethods?: true }
->();
+export function getRoot(client: unknown): PrismaInternals {
+  return (client as PrismaInternals)._originalClient;
+}
 
-export const getRoot = (client: unknown): PrismaInternals => (client as PrismaInternals)._originalClient;
+export function isRawQuery({ action }: Request): boolean {
+  return action.endsWith('Raw');
+}
 
-/** Returns the transaction that a query on `client` would get. A mock, or the object of another library, has none. */
+/**
+ * Returns the transaction that a query on `client` would get. A mock, or the object of another library, has none.
+ * Prisma has no member for it, so this builds a query that sends nothing, and only notes its transaction.
+ */
 export function getTransaction(client: unknown): PrismaTransaction | undefined {
   let found: PrismaTransaction | undefined;
-  void (client as Partial<PrismaInternals> | undefined)?._createPrismaPromise?.((own) => (found = own) ?? {})?.then();
+  const noteTransaction: StartQuery = (transaction) => {
+    found = transaction;
+    return transaction ?? {}; // Prisma needs an object as the result.
+  };
+  const query = (client as Partial<PrismaInternals> | undefined)?._createPrismaPromise?.(noteTransaction);
+  void query?.then(); // Starts the query synchronously.
   return found;
 }

@@ -1,0 +1,68 @@
+// `$transaction()` of a joined client. In a fenced transaction, it runs as a part of that one, which rolls back if the
+// part fails. It uses no savepoint, because a query that was built before one could run in it, and be undone with it.
+
+import { bindSlots } from '../../../core/async-context/context-slot.js';
+import type { Method } from '../../../core/util/intercept.js';
+import { getFields } from '../../check/result-rows.js';
+import { NESTED, NESTED_OPTIONS, refuse } from '../joined.client.js';
+import { checkNestedCall, type ClientCall, hasRegisteredExtensions, nestedCalls } from './joined.extensions.js';
+import { findOwnScope } from './joined.registry.js';
+import { getTransaction, type PrismaInternals } from './prisma.internals.js';
+import { runInOrder } from './prisma.view.js';
+
+/**
+ * @param args The arguments of `$transaction()`: a callback or an array of queries, and the options.
+ * @param begin Runs Prisma's own `$transaction()`, if there is no fenced transaction to join.
+ * @param isReplacedByExtension Whether an extension has its own `$transaction()`, which joining would skip.
+ */
+export async function runTransaction(
+  client: PrismaInternals,
+  args: unknown[],
+  begin: Method,
+  isReplacedByExtension = false,
+): Promise<unknown> {
+  findOwnScope(client)?.unit.assertInTime();
+  // The call joins whichever transaction a query on this client would join.
+  const transaction = getTransaction(client);
+  const joined = transaction?.joined;
+  if (!joined) return await begin();
+
+  const { unit } = joined;
+  const call: ClientCall = { unit, isRegisteredClient: hasRegisteredExtensions(client, joined) };
+  checkNestedCall(call, isReplacedByExtension);
+
+  const [work, options] = args;
+  const runPart = async (): Promise<unknown> => {
+    if (getFields(options)['isolationLevel']) refuse(unit, NESTED_OPTIONS);
+    if (typeof work !== 'function') return await runInOrder(work as Iterable<unknown>);
+    const enter = captureContext(call);
+    const prismaTx = client._createItxClient({ ...transaction, joined: { ...joined, enter } }) as PrismaInternals;
+    const $transaction: Method = (...innerArgs) => enter(() => runTransaction(tx, innerArgs, begin));
+    const tx: PrismaInternals = addOwnMembers(prismaTx, { $transaction });
+    return await (work as Method)(tx);
+  };
+  // A timer must not keep the units of earlier calls alive.
+  const enclosing = nestedCalls.getStore()?.filter((outer) => !outer.unit.isSettled) ?? [];
+  const runInCall = (): Promise<unknown> => nestedCalls.run([...enclosing, call], runPart);
+  return await unit.inTurn(() => unit.join('transaction', NESTED, runInCall));
+}
+
+/**
+ * Returns a function that runs a task in the current async context, which is that of `call`, unless the task is already
+ * inside that call. If a queue runs a query of the call's `tx`, a hook that uses the base client must join too.
+ */
+function captureContext(call: ClientCall): (task: Method) => unknown {
+  const runInCapturedContext = bindSlots((task: Method) => task());
+  return (task) => {
+    const isInsideCall = call.unit.isOwner && nestedCalls.getStore()?.includes(call) === true;
+    return isInsideCall ? task() : runInCapturedContext(task);
+  };
+}
+
+/** Returns a view of `tx` with `members`. These also take every assignment, which Prisma's `tx` would pass to the client. */
+function addOwnMembers(tx: PrismaInternals, members: object): PrismaInternals {
+  return new Proxy(tx, {
+    get: (_, name) => Reflect.get(Object.hasOwn(members, name) ? members : tx, name) as unknown,
+    set: (_, name, value) => Reflect.set(members, name, value),
+  });
+}

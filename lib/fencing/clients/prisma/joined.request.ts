@@ -1,0 +1,93 @@
+/*
+ * Checks each query of a joined client before it is sent. Its transaction has been chosen by then. A query is one of:
+ *
+ * - joined: it has joined a fenced transaction, and gets the checks for a query inside one.
+ * - explicit: it runs on the `tx` of a fenced transaction, such as that of `currentTransaction()`, which has its own checks.
+ * - outside: the calling code is in a fenced transaction, but the query runs on the pool or on another `tx`.
+ * - unrelated: the calling code is in no fenced transaction of this instance. It may be in one of a second instance.
+ */
+
+import type { Method } from '../../../core/util/intercept.js';
+import { checkQueryInside, reportMistake } from '../../transaction/scope/query.checks.js';
+import type { UnitOfWork } from '../../transaction/scope/unit-of-work.js';
+import { getSql } from '../../transaction/statements/transaction-control.js';
+import { type Access, checkOutside, type FencedScope, findScope, getAccess, refuse } from '../joined.client.js';
+import { changesSetting, checkSetting, hasRegisteredExtensions, sendWithHooks } from './joined.extensions.js';
+import { findJoinedInstance, findOwnScope } from './joined.registry.js';
+import { getTransaction, isRawQuery, type Request, UNSUPPORTED } from './prisma.internals.js';
+import { findRequestTracker, type RequestTracker } from './request.tracker.js';
+
+const WRITE_ACTION = /^(?:create|update|upsert|delete)/;
+const SECOND_INSTANCE =
+  'wrote through a second instance of its Prisma service. This is unsafe: the write is neither fenced nor rolled back. ' +
+  'List the service in the `providers` of only one module. If it is for another database, register it too, or use detached().';
+
+/** Intercepts `_request()` of `client`, which may be an extended client or a `tx`. */
+export function sendRequest([request]: [Request], send: Method, client: unknown): unknown {
+  const sql = readSql(request);
+  const joined = request.transaction?.joined;
+  const scope = joined ?? findOwnScope(client);
+  if (!scope) {
+    checkSecondInstance(client, request, sql);
+    return send(request);
+  }
+
+  const { unit } = scope;
+  // Only a fenced transaction has a tracker.
+  const tracker = findRequestTracker(request.transaction?.id);
+  const isFenced = joined !== undefined || tracker !== undefined;
+  const isRegisteredClient = hasRegisteredExtensions(client, scope);
+  if (joined) {
+    checkJoinedQuery(unit, request, sql, tracker);
+  } else if (!isFenced && !isOnTxOf(scope, request)) {
+    unit.assertInTime();
+    checkOutside(unit, getRequestAccess(request, sql));
+  }
+
+  const checkAndSend = (): unknown => {
+    if (isFenced && changesSetting(sql)) checkSetting(unit, client);
+    return sendWithHooks({ unit, isRegisteredClient }, send, request);
+  };
+  return joined?.enter ? joined.enter(checkAndSend) : checkAndSend();
+}
+
+/** Returns an empty string for the query of a model. */
+function readSql(request: Request): string {
+  if (!isRawQuery(request)) return '';
+  const { args } = request;
+  return getSql(Array.isArray(args) ? args[0] : args);
+}
+
+function getRequestAccess({ action }: Request, sql: string): Access {
+  if (sql) return getAccess(sql);
+  return WRITE_ACTION.test(action) ? 'write' : 'read';
+}
+
+function isOnTxOf(scope: FencedScope<object>, request: Request): boolean {
+  const id = request.transaction?.id;
+  return id !== undefined && id === getTransaction(scope.tx)?.id;
+}
+
+function checkJoinedQuery(unit: UnitOfWork, request: Request, sql: string, tracker: RequestTracker | undefined): void {
+  const hasPrismaTransaction = request.transaction?.id !== undefined;
+  if (!hasPrismaTransaction) refuse(unit, `The fenced transaction has no \`tx\` of Prisma, ${UNSUPPORTED}`);
+  const refusal = sql ? tracker?.monitor.refuseControl(sql) : undefined;
+  if (refusal) throw refusal;
+  checkQueryInside(unit, getRequestAccess(request, sql) === 'write');
+}
+
+/** Reports a write through an unregistered instance, in a fenced transaction of another instance of the same class. */
+function checkSecondInstance(client: unknown, request: Request, sql: string): void {
+  const instance = findJoinedInstance(client);
+  if (instance?.isRegistered) return;
+  const scope = findScope((registered) => findJoinedInstance(registered)?.service === instance?.service);
+  if (!scope?.unit.acceptsQueries()) return;
+  if (mayWrite(request, sql)) reportMistake(scope.unit, 'fencing-second-instance', SECOND_INSTANCE);
+}
+
+function mayWrite(request: Request, sql: string): boolean {
+  const access = getRequestAccess(request, sql);
+  const isInTransaction = request.transaction?.id !== undefined;
+  // In a transaction, a statement that names no table, such as DO or CALL, probably writes too.
+  return access === 'write' || (isInTransaction && access === 'none');
+}
