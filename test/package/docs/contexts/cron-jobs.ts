@@ -6,7 +6,7 @@ import { sqliteDriver } from '../../../support/clients/sqlite-engines.js';
 import { Item } from './testing.js';
 
 export * from './any.js';
-export { Cron, Interval } from '@nestjs/schedule';
+export { Cron, Interval, ScheduleModule } from '@nestjs/schedule';
 
 const options = {
   type: 'better-sqlite3',
@@ -26,5 +26,3 @@ export const imports = [
   TypeOrmModule.forFeature([Item]),
   LockModule.forRoot({ backend: memory(), joinRepositories: true }),
 ];
-
-export const settleUntil = (_tick: Date): Promise<void> => Promise.resolve();
