@@ -6,7 +6,7 @@ import { DataSource } from 'typeorm';
 import { SqlServer } from '../../support/servers/sql-server.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 
-const runbook = readFileSync('docs/guides/troubleshooting.md', 'utf8');
+const runbook = readFileSync('docs/operations/runbook.md', 'utf8');
 
 it.each([
   ['postgres', 'PostgreSQL', 'pg_backend_pid()', 'SELECT pg_terminate_backend(<blocker>)'],

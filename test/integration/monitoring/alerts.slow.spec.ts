@@ -40,8 +40,9 @@ function createOpenTelemetry() {
 it.each([
   ['prom-client', createPromClient],
   ["OpenTelemetry's Prometheus exporter", createOpenTelemetry],
-])("%s exports a series for each of the runbook's alerts", async (_name, createExporter) => {
-  const section = readFileSync('docs/guides/troubleshooting.md', 'utf8').split('## Alerts worth setting')[1] ?? '';
+])("%s exports a series for each of the manual's alerts", async (_name, createExporter) => {
+  const section =
+    /^## Alerts worth setting\n(.*?)^## /ms.exec(readFileSync('docs/operations/monitoring.md', 'utf8'))?.[1] ?? '';
   // A plain name, or the regular expression of a `__name__` matcher.
   const names = section
     .split('\n')
