@@ -71,7 +71,7 @@ function findMissingLines(session: string, output: string): string[] {
 beforeAll(async () => {
   server = await startRedis({ config: { 'maxmemory-policy': 'noeviction', appendonly: 'yes', appendfsync: 'always' } });
   env = { LOCK_URL: server.adminUrl, LOCK_NAMESPACE: NAMESPACE };
-  Object.assign(process.env, env);
+  Object.assign(process.env, { LOCK_URL: server.adminUrl, APP_ENV: 'production' });
   const builder = Test.createTestingModule({ imports: [await importAppModule()], providers: [ShopService] });
   app = await builder.compile();
   await app.init();
