@@ -35,16 +35,14 @@ describe('the packed tarball', () => {
     expect(packed.files).toEqual(expect.arrayContaining(pages.map((name) => `docs/${name}`)));
   });
 
-  it('contains every file and heading that its Markdown files link to, except the sample', () => {
+  it('contains every file and heading that its Markdown files link to', () => {
     // npm packs files unchanged, so their text is read from the repository.
     const files = {
       has: (path: string) => packed.files.includes(path),
       read: (path: string) => readFileSync(path, 'utf8'),
     };
     const pages = packed.files.filter((file) => file.endsWith('.md'));
-    expect(pages.flatMap((page) => findDeadLinks(page, files).map((link) => `${page}: ${link}`))).toEqual([
-      'README.md: sample-app/README.md',
-    ]);
+    expect(pages.flatMap((page) => findDeadLinks(page, files).map((link) => `${page}: ${link}`))).toEqual([]);
   });
 
   it('contains every file that `exports` refers to', () => {

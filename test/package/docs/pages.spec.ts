@@ -18,25 +18,37 @@ it.each([...texts.keys()])('every link in %s points to an existing file and head
   expect(findDeadLinks(page, { has: existsSync, read })).toEqual([]);
 });
 
-/** The generated blocks under "Headline figures", and the page that documents the figures of each block. */
+/** The generated blocks under "Why this library", and the page that documents the figures of each block. */
 const FIGURE_BLOCKS = [
   { name: 'benchmark figures', page: 'docs/reference/performance.md' },
   { name: 'fault figures', page: 'docs/reference/faults.md' },
 ];
 
-/** The pages that README.md must link to. */
+/** The pages in docs/guides, in the order in which they are read. */
+const GUIDE = [
+  'quick-start',
+  'do-i-need-a-lock',
+  'lock-a-method',
+  'lock-service',
+  'busy-lost-unavailable',
+  'environments',
+  'cron-jobs',
+  'database-writes',
+  'flash-sale',
+  'testing',
+  'production',
+  'troubleshooting',
+].map((name) => `docs/guides/${name}.md`);
+
+/** The other pages that README.md must link to. */
 const FEATURE_PAGES = [
-  'guides/quick-start',
   'reference/fencing',
   'recipes/shared-locks',
-  'guides/cron-jobs',
   'recipes/caches',
   'integrations/message-consumers',
-  'guides/testing',
   'operations/monitoring',
   'operations/command-line',
   'operations/dashboard',
-  'guides/do-i-need-a-lock',
   'recipes/migrating',
   'backends/choose-a-backend',
 ];
@@ -51,6 +63,10 @@ it('docs/README.md, from which the sidebar is built, lists every page', () => {
   // The index of the API reference links to its other pages.
   const paths = pageNames.filter((name) => !/^(docs\/)?README|^docs\/api\/(?!README)/.test(name));
   expect(paths.filter((path) => !contents.includes(`](${path.slice('docs/'.length)})`))).toEqual([]);
+});
+
+it('docs/guides has exactly the twelve pages of the guide', () => {
+  expect(pageNames.filter((name) => name.startsWith('docs/guides/')).sort()).toEqual([...GUIDE].sort());
 });
 
 describe('the API reference', () => {
@@ -74,22 +90,28 @@ describe('the API reference', () => {
 describe('README.md', () => {
   const readme = texts.get('README.md') ?? '';
 
-  it('shows the example, the installation and the commands of a clone on its first screen, in that order', () => {
-    expect(readme.split('\n').slice(0, 50).join('\n')).toMatch(/@Locked\(.*^npm install .*^npm start .*^npm test /ms);
+  it('shows a lock on Redis, a link to the manual and the commands on its first screen, in that order', () => {
+    expect(readme.split('\n').slice(0, 35).join('\n')).toMatch(
+      /@Locked\(.*forRoot\(.*redis:.*\(docs\/README\.md\).*^npm install .*^npm start .*^npm test /ms,
+    );
   });
 
-  it('has at most 170 lines', () => {
-    expect(readme.trimEnd().split('\n').length).toBeLessThanOrEqual(170);
+  it('has at most 150 lines', () => {
+    expect(readme.trimEnd().split('\n').length).toBeLessThanOrEqual(150);
   });
 
-  it('links to every feature before it lists the guarantees', () => {
-    const [overview = ''] = readme.split('\n## Guarantees\n');
+  it('links to every feature', () => {
     const targets = FEATURE_PAGES.map((page) => `docs/${page}.md`);
-    expect(targets.filter((target) => !overview.includes(`](${target}`))).toEqual([]);
+    expect(targets.filter((target) => !readme.includes(`](${target}`))).toEqual([]);
+  });
+
+  it('lists the pages of the guide in a table, in order', () => {
+    const rows = getSection('README.md', 'The guide').match(/^\|.*/gm) ?? [];
+    expect(rows.join('').match(/(?<=\]\()[^)]+/g)).toEqual(GUIDE);
   });
 
   describe('headline figures', () => {
-    const section = getSection('README.md', 'Headline figures');
+    const section = getSection('README.md', 'Why this library');
     const getBlock = (name: string): string =>
       new RegExp(`^<!-- ${name} -->$(.*)^<!-- /${name} -->$`, 'ms').exec(section)?.[1] ?? '';
 

@@ -1,121 +1,195 @@
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { basename, join, resolve } from 'node:path';
+// Runs the code of README.md and of the quick start on Redis. Each instance is an application with its own connections.
+import type { AddressInfo, Server } from 'node:net';
 import { jest } from '@jest/globals';
-import type { INestApplication, Type } from '@nestjs/common';
+import { BadGatewayException, type DynamicModule, type INestApplication, Module, type Type } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
-import { DataSource } from 'typeorm';
-import { allowWarnings } from '../../support/allow-warnings.js';
+import { type ClientProxy, ClientProxyFactory, Transport } from '@nestjs/microservices';
+import { ScheduleModule } from '@nestjs/schedule';
+import { LockService } from 'nestjs-locked';
+import { lastValueFrom } from 'rxjs';
+import { Gate } from '../../integration/nest/gate.js';
+import { callWhileHeldAndFree, until } from '../../integration/nest/support.js';
 import { readCodeBlocks } from '../../support/manual.js';
-import { type SqlServer, startSqlServer } from '../../support/servers/sql-server.js';
-import type { ShopService } from './contexts/protect-a-write.js';
-import { readPages } from './snippet.js';
+import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
+import { APPLICATION_CODE, setTimeout, settleUntil, shipOrder } from './application-code.js';
+import { importExample } from './import-example.js';
 
 const QUICK_START = 'docs/guides/quick-start.md';
-const IMPORT = /^import [^;]*;$/gm;
-const pages = await readPages();
 
-/** The code of each file of the quick start, by its name. */
-const files: Record<string, string> = Object.fromEntries(
-  (pages.get(QUICK_START) ?? []).flatMap(({ file, code }) => (file ? [[basename(file), code]] : [])),
-);
-const [service = '', setup = '', checkout = ''] = (pages.get('README.md') ?? []).map(({ code }) => code);
+@Module({})
+class EmptyModule {}
 
-/** Imports the files of the quick start. snippets.spec.ts checks their types. */
-async function importShop(): Promise<{ ShopModule: Type; ShopService: Type<ShopService> }> {
-  await mkdir('.tmp', { recursive: true });
-  const folder = await mkdtemp(resolve('.tmp/readme-'));
-  try {
-    for (const [name, code] of Object.entries(files)) await writeFile(join(folder, name), code);
-    const module = (await import(join(folder, 'shop.module.ts'))) as { ShopModule: Type };
-    const service = (await import(join(folder, 'shop.service.ts'))) as { ShopService: Type<ShopService> };
-    return { ...module, ...service };
-  } finally {
-    await rm(folder, { recursive: true });
-  }
+const apps: INestApplication[] = [];
+let server: RedisServer;
+
+const useTestServer = (code: string): string => code.replace(/redis:\/\/[^']*/g, server.adminUrl);
+
+async function start(module: Type | DynamicModule): Promise<INestApplication> {
+  const app = await NestFactory.create(module, { logger: ['error', 'warn'], abortOnError: false });
+  apps.push(app);
+  await app.listen(0, '127.0.0.1');
+  return app;
 }
 
-allowWarnings(/^NESTJS_LOCKED_KEY /);
+async function post(app: INestApplication, path: string): Promise<number> {
+  return (await fetch(`${await app.getUrl()}${path}`, { method: 'POST' })).status;
+}
 
-it.each([
-  ['shop.service.ts', service],
-  ['shop.module.ts', setup],
-])('README.md shows %s of the quick start, with fewer imports', (name, shown) => {
-  const split = (code: string) => ({
-    imports: code.match(IMPORT) ?? [],
-    body: code.replace(IMPORT, '').replace(`// src/${name}`, '').trim(),
+/** Makes each shipment take some time, and returns the list to which it adds its start and its end. */
+function recordShipments(): string[] {
+  const steps: string[] = [];
+  shipOrder.mockImplementation(async (id) => {
+    steps.push(`start ${id}`);
+    await setTimeout(200);
+    steps.push(`end ${id}`);
   });
-  const { imports, body } = split(files[name] ?? '');
-  expect(split(shown).body).toBe(body);
-  expect(imports).toEqual(expect.arrayContaining(split(shown).imports));
+  return steps;
+}
+
+beforeAll(async () => {
+  // The default of Redis, and of its Docker image.
+  server = await startRedis({ config: { appendonly: 'no' } });
+}, 120_000);
+afterEach(async () => {
+  await Promise.all(apps.splice(0).map((app) => app.close()));
+  jest.clearAllMocks();
+});
+afterAll(() => server.stop());
+
+describe('the shop of the quick start, on two instances', () => {
+  async function readService(): Promise<string> {
+    const [service = ''] = await readCodeBlocks(QUICK_START, 'Write a shop');
+    return service;
+  }
+
+  /** Adds the import and the decorator, as the page says. */
+  async function readLockedService(): Promise<string> {
+    const [fix = ''] = await readCodeBlocks(QUICK_START, 'Add the lock');
+    const [imports = '', method = ''] = fix.split('\n\n');
+    return `${imports}\n${(await readService()).replace(/^ {2}async sell.*?^ {2}\}$/ms, method)}`;
+  }
+
+  /** Stocks one item, and sends a buyer to each instance. Returns their statuses, in ascending order. */
+  async function sellOneItem(service: string): Promise<number[]> {
+    const [, controller = ''] = await readCodeBlocks(QUICK_START, 'Write a shop');
+    const [module = ''] = await readCodeBlocks(QUICK_START, 'Register LockModule');
+    const { AppModule } = await importExample<{ AppModule: Type }>({
+      'shop.service.ts': useTestServer(service).replace('node:timers/promises', APPLICATION_CODE),
+      'shop.controller.ts': controller,
+      'app.module.ts': useTestServer(module),
+    });
+    const [first, second] = [await start(AppModule), await start(AppModule)];
+    await server.administer((redis) => redis.set('stock:1', 1));
+    const statuses = await Promise.all([post(first, '/items/1/sales'), post(second, '/items/01/sales')]);
+    return statuses.sort((a, b) => a - b);
+  }
+
+  it('sells the last item twice without the lock', async () => {
+    // The slow work of the first buyer lasts until the second has read the stock.
+    const gate = new Gate();
+    setTimeout.mockImplementationOnce(() => gate.pass());
+    setTimeout.mockImplementationOnce(() => {
+      gate.open();
+      return gate.opened;
+    });
+    expect(await sellOneItem(await readService())).toEqual([201, 201]);
+  });
+
+  it('sells it once with the lock', async () => {
+    expect(await sellOneItem(await readLockedService())).toEqual([201, 409]);
+    expect(await server.administer((redis) => redis.get('stock:1'))).toBe('0');
+  });
+
+  it('leaves the item to the second buyer if the first sale fails', async () => {
+    setTimeout.mockRejectedValueOnce(new BadGatewayException());
+    expect(await sellOneItem(await readLockedService())).toEqual([201, 502]);
+  });
 });
 
-describe('the checkout of README.md', () => {
-  /** Removes comments, layout, and the advice that follows the first sentence of an error message. */
-  const normalise = (code: string): string =>
-    code.replace(/\/\/.*|(?<=new Error\(`[^`.]*\.)[^`]*/g, '').replace(/\s|,(?=\s*[)\]}])/g, '');
-  const readSample = async (name: string) => normalise(await readFile(`sample-app/src/orders/${name}`, 'utf8'));
+describe('README.md', () => {
+  const IMPORTS = `
+    import { Controller, Injectable, Module, Param, ParseIntPipe, Post } from '@nestjs/common';
+    import { ConfigModule, ConfigService } from '@nestjs/config';
+    import { EventPattern, Payload } from '@nestjs/microservices';
+    import { Cron } from '@nestjs/schedule';
+    import { buildReport, settleUntil, shipOrder } from '${APPLICATION_CODE}';`;
 
-  it('has two methods of the sample', async () => {
-    const sample = await readSample('orders.service.ts');
-    const methods = checkout.split(/(?<=^\}\n)\n/m).map(normalise);
-    expect(methods).toHaveLength(2);
-    for (const method of methods) expect(sample).toContain(method);
+  interface Examples {
+    readonly ReportsService: Type<{ build(id: number): Promise<string> }>;
+    readonly Handlers: Type;
+    readonly createLockModule: () => DynamicModule;
+  }
+
+  /** @param schedule replaces the cron expression */
+  async function importExamples(schedule?: string): Promise<Examples> {
+    const [service = '', setup = '', handlers = ''] = await readCodeBlocks('README.md', 'Everyday use');
+    return await importExample({
+      'examples.ts': `${IMPORTS}
+        import { currentTick, formatKey, Locked, LockModule, LockService } from 'nestjs-locked';
+        ${service}
+        export const createLockModule = () => ${setup}
+        @Controller()
+        export class Handlers { ${schedule ? handlers.replace('0 3 * * *', schedule) : handlers} }`,
+    });
+  }
+
+  function startIn(environment: string, examples: Examples, ...imports: DynamicModule[]): Promise<INestApplication> {
+    process.env['LOCK_URL'] = server.url;
+    process.env['APP_ENV'] = environment;
+    return start({
+      module: EmptyModule,
+      imports: [examples.createLockModule(), ...imports],
+      controllers: [examples.Handlers],
+      providers: [examples.ReportsService],
+    });
+  }
+
+  it('ships one order on one instance at a time', async () => {
+    const [code = ''] = await readCodeBlocks('README.md', 'nestjs-locked');
+    const { AppModule } = await importExample<{ AppModule: Type }>({ 'app.ts': IMPORTS + useTestServer(code) });
+    const [first, second] = [await start(AppModule), await start(AppModule)];
+    const steps = recordShipments();
+    await Promise.all([post(first, '/orders/7/shipment'), post(second, '/orders/07/shipment')]);
+    expect(steps).toEqual(['start 7', 'end 7', 'start 7', 'end 7']);
   });
 
-  it("quotes the decorator of the sample's reserve()", async () => {
-    const decorator = String(/\/\/ (@Locked.*)/.exec(checkout)?.[1]);
-    expect(await readSample('reservations.service.ts')).toContain(normalise(`${decorator} async reserve(`));
+  it('shares the lock of a report within an environment, and not with another', async () => {
+    const examples = await importExamples();
+    const holder = await startIn('production', examples);
+    const sameEnvironment = await startIn('production', examples);
+    const staging = await startIn('staging', examples);
+    const tryLock = () => sameEnvironment.get(LockService).using('report:7', { wait: 0 }, () => 'free');
+    const build = () => staging.get(examples.ReportsService).build(7);
+    expect(await callWhileHeldAndFree(holder, 'report:7', tryLock)).toEqual(['LOCK_BUSY', 'free']);
+    expect(await callWhileHeldAndFree(holder, 'report:7', build)).toEqual(['a report', 'a report']);
   });
-});
 
-describe('the shop of README.md, in two applications on PostgreSQL', () => {
-  const apps: INestApplication[] = [];
-  const log = jest.spyOn(console, 'log').mockReturnValue(undefined);
-  let server: SqlServer;
-  let shop: ShopService;
-  let dataSource: DataSource;
-
-  const readItems = () => dataSource.query<object[]>('SELECT stock FROM item');
-  const buy = async (app: INestApplication, id: string) =>
-    (await fetch(`${await app.getUrl()}/items/${id}/sales`, { method: 'POST' })).status;
-
-  beforeAll(async () => {
-    server = await startSqlServer('postgres');
-    process.env['DATABASE_URL'] = server.adminUrl;
-    const example = await importShop();
-    while (apps.length < 2) {
-      const app = await NestFactory.create(example.ShopModule, { logger: ['error', 'warn'], abortOnError: false });
-      apps.push(app);
-      await app.listen(0, '127.0.0.1');
-      [shop, dataSource] = [app.get(example.ShopService), app.get(DataSource)];
+  it('handles the events of one order on one instance at a time', async () => {
+    const examples = await importExamples();
+    const clients: ClientProxy[] = [];
+    for (const app of [await startIn('production', examples), await startIn('production', examples)]) {
+      const consumer = app.connectMicroservice({ transport: Transport.TCP, options: { host: '127.0.0.1', port: 0 } });
+      await app.startAllMicroservices();
+      const { port } = consumer.unwrap<Server>().address() as AddressInfo;
+      clients.push(ClientProxyFactory.create({ transport: Transport.TCP, options: { host: '127.0.0.1', port } }));
     }
-    const [sql = ''] = await readCodeBlocks(QUICK_START, 'Run two instances');
-    await dataSource.query(sql);
-  }, 120_000);
-  beforeEach(async () => {
-    log.mockClear();
-    await dataSource.query('UPDATE item SET stock = 3');
-  });
-  afterAll(async () => {
-    await Promise.all(apps.map((app) => app.close()));
-    await server.stop();
+    const steps = recordShipments();
+    try {
+      await Promise.all(clients.map((client) => lastValueFrom(client.emit('order.paid', { orderId: 7 }))));
+      await until(() => steps.length === 4);
+    } finally {
+      for (const client of clients) client.close();
+    }
+    expect(steps).toEqual(['start 7', 'end 7', 'start 7', 'end 7']);
   });
 
-  it('sells exactly the stock, and announces each sale', async () => {
-    const statuses = await Promise.all(apps.flatMap((app) => ['1', '01', '001'].map((id) => buy(app, id))));
-    expect(statuses.sort((a, b) => a - b)).toEqual([201, 201, 201, 409, 409, 409]);
-    expect(await readItems()).toEqual([{ stock: 0 }]);
-    expect(log).toHaveBeenCalledTimes(3);
-  });
-
-  it('rejects another spelling of the ID, which locks a different key', async () => {
-    await expect(shop.sell('01' as never)).rejects.toThrow('Not Found');
-  });
-
-  it('neither stores nor announces a sale whose commit fails', async () => {
-    dataSource.subscribers.push({ beforeTransactionCommit: () => Promise.reject(new Error('refused')) });
-    await expect(shop.sell(1).finally(() => dataSource.subscribers.pop())).rejects.toThrow('refused');
-    expect(await readItems()).toEqual([{ stock: 3 }]);
-    expect(log).not.toHaveBeenCalled();
+  it('runs each tick of the job on one instance', async () => {
+    const examples = await importExamples('* * * * * *');
+    await startIn('production', examples, ScheduleModule.forRoot());
+    await startIn('production', examples, ScheduleModule.forRoot());
+    settleUntil.mockClear();
+    await until(() => settleUntil.mock.calls.length >= 3);
+    const ticks = settleUntil.mock.calls.map(([tick]) => tick.getTime());
+    expect(ticks).toEqual([...new Set(ticks)]);
   });
 });

@@ -113,9 +113,7 @@ export function describeSiteInBrowser(folder: string, base: string): void {
       'at %i px, the landing page leads to the quick start, and the search to a guide',
       async (width) => {
         const page = await openHome(width);
-        expect(await page.locator('.example').innerText()).toMatch(
-          /@Locked\(.*transaction: true.*joinRepositories: true/s,
-        );
+        expect(await page.locator('.example').innerText()).toMatch(/@Locked\(.*LockModule\.forRoot\(/s);
         expect(await findOverflows(page, 'html')).toEqual([]);
         await saveScreenshot(page, `landing-${width}`, true);
 

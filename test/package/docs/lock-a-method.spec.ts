@@ -1,0 +1,116 @@
+// Runs the examples of "Lock a method" and "LockService".
+import { jest } from '@jest/globals';
+import type { INestApplicationContext, Type } from '@nestjs/common';
+import { type LockModuleOptions, LockService, memory } from 'nestjs-locked';
+import { DataSource, EntitySchema } from 'typeorm';
+import { boot, callWhileHeldAndFree, getResultOrCode } from '../../integration/nest/support.js';
+import { allowWarnings } from '../../support/allow-warnings.js';
+import { readCodeBlocks } from '../../support/manual.js';
+import { startSqlServer } from '../../support/servers/sql-server.js';
+import { APPLICATION_CODE, buildReport, uploadToCatalog } from './application-code.js';
+import { importExample } from './import-example.js';
+
+const LOCK_A_METHOD = 'docs/guides/lock-a-method.md';
+const LOCK_SERVICE = 'docs/guides/lock-service.md';
+
+type Options = Pick<LockModuleOptions, 'maxHold'>;
+type Example = Record<'build' | 'publish' | 'rebuild' | 'rebuildIfFree', (id: number | string) => Promise<unknown>>;
+
+const log = jest.spyOn(console, 'log').mockReturnValue(undefined);
+let app: INestApplicationContext;
+
+/** Starts an application with the one class that the code exports, and returns its instance. */
+async function start(code: string, options: Options = {}): Promise<Example> {
+  const exported = await importExample<Record<string, Type<Example>>>({ 'example.ts': code });
+  const [provider] = Object.values(exported) as [Type<Example>];
+  app = await boot({ providers: [provider] }, { backend: memory(), strict: true, ...options });
+  return app.get(provider);
+}
+
+/** Starts the methods of a section, which the page shows without their class. */
+async function startMethods(page: string, heading: string, options?: Options): Promise<Example> {
+  const methods = await readCodeBlocks(page, heading);
+  return await start(
+    `
+    import { Injectable, NotFoundException } from '@nestjs/common';
+    import { formatKey, Locked, LockService } from 'nestjs-locked';
+    import { buildReport, uploadToCatalog } from '${APPLICATION_CODE}';
+    @Injectable()
+    export class Example {
+      constructor(private readonly locks: LockService) {}
+      ${methods.join('\n')}
+    }`,
+    options,
+  );
+}
+
+afterEach(async () => {
+  await app.close();
+  jest.clearAllMocks();
+});
+
+it.each([
+  [LOCK_A_METHOD, 'Lock a method', undefined],
+  [LOCK_SERVICE, 'LockService', 'Report 7'],
+])('the first example of %s builds a report one call at a time', async (page, heading, result) => {
+  const [code = ''] = await readCodeBlocks(page, heading);
+  const reports = await start(code);
+  expect(await Promise.all([reports.build(7), reports.build(7)])).toEqual([result, result]);
+  expect(log.mock.calls.flat()).toEqual(['Start 7', 'End 7', 'Start 7', 'End 7']);
+});
+
+it('publish() rejects a UUID in upper case, which finds the same row under another key', async () => {
+  allowWarnings(/^NESTJS_LOCKED_KEY /);
+  const id = '0b7e4c1a-5d3f-4a9e-8c2b-6f1d0e9a7b35';
+  const Item = new EntitySchema<{ id: string }>({ name: 'item', columns: { id: { type: 'uuid', primary: true } } });
+  const example = await startMethods(LOCK_A_METHOD, 'One spelling for each ID');
+  const server = await startSqlServer('postgres');
+  const dataSource = new DataSource({ type: 'postgres', url: server.adminUrl, entities: [Item], synchronize: true });
+  try {
+    const items = (await dataSource.initialize()).getRepository(Item);
+    Object.assign(example, { items });
+    await items.insert({ id });
+    expect(await items.findOneBy({ id: id.toUpperCase() })).toEqual({ id });
+    await expect(example.publish(id.toUpperCase())).rejects.toThrow('Not Found');
+    await example.publish(id);
+    expect(uploadToCatalog.mock.calls).toEqual([[{ id }]]);
+  } finally {
+    await dataSource.destroy();
+    await server.stop();
+  }
+}, 120_000);
+
+describe('a lease that is acquired manually', () => {
+  const useLock = (wait = 0) => getResultOrCode(() => app.get(LockService).using('report:7', { wait }, () => 'free'));
+  let example: Example;
+
+  beforeEach(async () => {
+    example = await startMethods(LOCK_SERVICE, 'Acquire and release manually');
+  });
+
+  describe.each(['rebuild', 'rebuildIfFree'] as const)('by %s()', (method) => {
+    it('is held during the work, even against a call of the holder, and released afterwards', async () => {
+      buildReport.mockImplementationOnce(async () => String(await useLock(50)));
+      expect(await example[method]('7')).toBe('LOCK_TIMEOUT');
+      expect(await useLock()).toBe('free');
+    });
+
+    it('is released if the work fails', async () => {
+      buildReport.mockRejectedValueOnce(new Error('failed'));
+      await expect(example[method]('7')).rejects.toThrow('failed');
+      expect(await useLock()).toBe('free');
+    });
+
+    it('fails the call if it is lost during the work', async () => {
+      await app.close();
+      example = await startMethods(LOCK_SERVICE, 'Acquire and release manually', { maxHold: 20 });
+      // The work lasts until another caller has had the lock.
+      buildReport.mockImplementationOnce(async () => String(await useLock(15_000)));
+      expect(await getResultOrCode(() => example[method]('7'))).toBe('LOCK_LOST');
+    });
+  });
+
+  it('is not waited for by rebuildIfFree()', async () => {
+    expect(await callWhileHeldAndFree(app, 'report:7', () => example.rebuildIfFree('7'))).toEqual(['busy', 'a report']);
+  });
+});
