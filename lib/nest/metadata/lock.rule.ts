@@ -75,6 +75,10 @@ export interface BatchOption<N = number> {
    * Running `[a, b]` must equal running `[a]` and then `[b]`, also if both are the same request. The method runs in no
    * caller's async context. If it throws, it runs again with fewer items, so put other effects in `afterCommit()`.
    *
+   * The lock does not separate the items of a run. `Promise.all(amounts.map((amount) => this.debitOne(id, amount)))` is
+   * therefore **wrong**: every item reads the same balance, and all writes but one are lost. Read once, decide for each
+   * item in order, and write once.
+   *
    * Requires one key, `transaction`, and `strict` in LockModule.
    */
   readonly batch?: N | undefined;
