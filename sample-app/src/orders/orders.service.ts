@@ -7,7 +7,7 @@ import { StockService } from '../stock/stock.service.js';
 import { Order } from './order.entity.js';
 import { type PaymentStatus, PaymentsService, RETRY_WINDOW_MS } from './payments.service.js';
 import type { Outcome, PlaceOrderDto } from './place-order.dto.js';
-import { type Reservation, ReservationsService } from './reservations.service.js';
+import { ReservationsService } from './reservations.service.js';
 
 /** The event that announces a paid order, with its `requestId`, `buyer` and `sku`. */
 export const ORDER_SOLD = 'order.sold';
@@ -29,7 +29,8 @@ export class OrdersService {
    * dies after the first one, the order stays pending. The buyer's retry or `PendingOrdersJob` then finishes it.
    */
   async place(request: PlaceOrderDto): Promise<Outcome> {
-    const [reservation] = (await this.reservations.reserve(request.sku, [request])) as [Reservation];
+    const [reservation] = await this.reservations.reserve(request.sku, [request]);
+    if (!reservation) throw new Error('reserve() returned no result.');
     if (typeof reservation === 'string') return reservation;
     return (await this.pay(reservation)) === 'paid' ? 'sold' : 'payment declined';
   }

@@ -1,19 +1,34 @@
-import { ConflictException } from '@nestjs/common';
-import { afterCommit, Locked } from 'nestjs-locked';
-import type { Repository } from 'typeorm';
-import type { Item } from './home.js';
+import { Column, Entity, PrimaryColumn } from 'typeorm';
 
-export * from './home.js';
+export { InjectRepository, TypeOrmModule } from '@nestjs/typeorm';
+export { EntityManager, Repository } from 'typeorm';
 
-/** A shorter form of the quick start's service. */
-export class ShopService {
-  constructor(private readonly items: Repository<Item>) {}
+@Entity()
+export class Item {
+  @PrimaryColumn('integer') id!: number;
+  @Column('integer') stock!: number;
+}
 
-  @Locked('item:<id>', { transaction: true })
-  async sell(id: number): Promise<void> {
-    const item = await this.items.findOneBy({ id });
-    if (!item?.stock) throw new ConflictException('Sold out');
-    await this.items.update({ id }, { stock: item.stock - 1 });
-    afterCommit(() => console.log(`Sold item ${id}`));
-  }
+@Entity()
+export class User {
+  @PrimaryColumn('integer') id!: number;
+  @Column('integer') failures!: number;
+}
+
+@Entity()
+export class Backorder {
+  @PrimaryColumn('integer') itemId!: number;
+}
+
+@Entity()
+export class AuditEntry {
+  @PrimaryColumn('integer') itemId!: number;
+}
+
+/** An imitation of a password check. */
+export const verifyPassword = (_user: User, password: string): Promise<boolean> =>
+  Promise.resolve(password === 'right');
+
+export abstract class ShopService {
+  abstract sell(id: number): Promise<void>;
 }

@@ -1,6 +1,4 @@
-// Runs the test that the guide to hot keys offers to its readers, and sends a crowd to the guide's service.
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path';
+// Runs the test that the reference of `batch` offers to its readers, and sends a crowd to that page's service.
 import { jest } from '@jest/globals';
 import type { Type } from '@nestjs/common';
 import { fenceEntity } from 'nestjs-locked/typeorm';
@@ -8,7 +6,7 @@ import { memory } from 'nestjs-locked';
 import { DataSource } from 'typeorm';
 import { boot } from '../../integration/nest/support.js';
 import { type SqlServer, startSqlServer } from '../../support/servers/sql-server.js';
-import { readPages } from './snippet.js';
+import { ExampleProject } from './example-project.js';
 
 interface Example {
   readonly Concert: Type;
@@ -25,24 +23,12 @@ beforeAll(async () => {
 }, 120_000);
 afterAll(() => server.stop());
 
-/** Also registers the tests of the page. */
-async function importPage(): Promise<Example> {
-  await mkdir('.tmp', { recursive: true });
-  const folder = await mkdtemp(resolve('.tmp/hot-keys-'));
-  try {
-    for (const { file, code } of (await readPages()).get('docs/guides/flash-sale.md') ?? []) {
-      if (!file) continue;
-      await mkdir(dirname(join(folder, file)), { recursive: true });
-      await writeFile(join(folder, file), code);
-    }
-    await import(join(folder, 'test/tickets.e2e-spec.ts'));
-    return (await import(join(folder, 'src/tickets.ts'))) as Example;
-  } finally {
-    await rm(folder, { recursive: true });
-  }
-}
+const project = await ExampleProject.create('docs/reference/batch.md');
+afterAll(() => project.remove());
 
-const { Concert, Ticket, TicketService } = await importPage();
+// Registers the tests of the page.
+await project.importFile('test/tickets.e2e-spec.ts');
+const { Concert, Ticket, TicketService } = await project.importFile<Example>('src/tickets.ts');
 
 it('sells each seat once to a crowd that clicks three times, and fails only a buyer with an invalid ID', async () => {
   const entities = [Concert, Ticket, fenceEntity('postgres')];
