@@ -29,6 +29,9 @@ export class AuditEntry {
 export const verifyPassword = (_user: User, password: string): Promise<boolean> =>
   Promise.resolve(password === 'right');
 
-export abstract class ShopService {
-  abstract sell(id: number): Promise<void>;
+/** A stub of the page's service. */
+export class ShopService {
+  sell(_id: number): Promise<void> {
+    return Promise.resolve();
+  }
 }

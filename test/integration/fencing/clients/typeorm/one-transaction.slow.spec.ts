@@ -1,4 +1,4 @@
-// Checks what docs/guides/database-writes.md and the TypeORM guide say about a body that becomes one transaction.
+// Checks what docs/reference/fencing.md and the TypeORM guide say about a body that becomes one transaction.
 import { Test, type TestingModule } from '@nestjs/testing';
 import { TypeOrmModule } from '@nestjs/typeorm';
 import { Locked, LockModule, memory } from 'nestjs-locked';
