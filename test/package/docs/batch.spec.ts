@@ -14,6 +14,7 @@ interface Example {
   readonly TicketService: Type<{ sell(id: number, buyerIds: number[]): Promise<string[]> }>;
 }
 
+const project = await ExampleProject.create('docs/reference/batch.md');
 const log = jest.spyOn(console, 'log').mockReturnValue(undefined);
 let server: SqlServer;
 
@@ -21,10 +22,7 @@ beforeAll(async () => {
   server = await startSqlServer('postgres');
   process.env['TEST_DATABASE_URL'] = server.adminUrl;
 }, 120_000);
-afterAll(() => server.stop());
-
-const project = await ExampleProject.create('docs/reference/batch.md');
-afterAll(() => project.remove());
+afterAll(() => Promise.all([server.stop(), project.remove()]));
 
 // Registers the tests of the page.
 await project.importFile('test/tickets.e2e-spec.ts');

@@ -121,7 +121,9 @@ describe('the sale to a crowd', () => {
   /** The database refuses the unknown buyer at COMMIT, after `save()` has set the IDs. */
   async function sellWithUnknownBuyer(code: string): Promise<unknown[]> {
     const sell = await startSale(code);
-    const calls = [1, UNKNOWN_BUYER, 2, 3, 4].map((buyerId) => sell(1, [buyerId]).catch((error: Error) => error.name));
+    const calls = [1, UNKNOWN_BUYER, 2, 3, 4].map((buyerId) =>
+      sell(1, [buyerId]).catch((error: unknown) => (error as Error).name),
+    );
     return (await Promise.all(calls)).flat();
   }
 
