@@ -27,7 +27,7 @@ export type {
   ShutdownOptions,
   StoreOptions,
 } from './nest/service/lock.options.js';
-export type { DecoratorOptions, OnBusy, TickOptions } from './nest/metadata/lock.rule.js';
+export type { DecoratorOptions, OnBusy, TickOptions } from './nest/metadata/decorator.options.js';
 export type { CronJobLike } from './nest/schedule/cron-job.js';
 export type { RunJobOptions } from './nest/schedule/job-table.js';
 export type { RuntimeJobOptions, ScheduledJob, ScheduleJobOptions } from './nest/schedule/runtime-jobs.js';

@@ -11,13 +11,8 @@ import { checkBuiltKeys } from '../invocation/key-function.js';
 import { injectLockService } from '../invocation/lock.binding.js';
 import { registerMethodRule, formatMethodName } from '../metadata/lock.metadata.js';
 import { createBatchedMethod } from '../batch/batched.method.js';
-import {
-  type BatchOption,
-  type DecoratorOptions,
-  LockRule,
-  type TickOptions,
-  type TransactionOption,
-} from '../metadata/lock.rule.js';
+import type { BatchOption, DecoratorOptions, TickOptions, TransactionOption } from '../metadata/decorator.options.js';
+import { LockRule } from '../metadata/lock.rule.js';
 import { callLocked } from '../invocation/locked.method.js';
 import type { LockedMethod, Method } from '../metadata/method.description.js';
 import type { BusyAnswer, KeySource, LockedDecorator, NoAnswer } from './locked.types.js';

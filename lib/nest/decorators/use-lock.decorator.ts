@@ -4,7 +4,8 @@ import type { OnUnavailable, Taken, UnavailableOption } from '../../core/contrac
 import { applyDecorator, moveEnhancerFirst } from '../metadata/enhancers.js';
 import { LockInterceptor } from '../invocation/lock.interceptor.js';
 import { registerMethodRule, type ContextKey, formatMethodName, setHandlerLock } from '../metadata/lock.metadata.js';
-import { type DecoratorOptions, LockRule } from '../metadata/lock.rule.js';
+import type { DecoratorOptions } from '../metadata/decorator.options.js';
+import { LockRule } from '../metadata/lock.rule.js';
 import { addErrorHandling } from '../invocation/error-handling.js';
 import { withDecoratorContext } from './option-errors.js';
 

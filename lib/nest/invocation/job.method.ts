@@ -7,7 +7,7 @@ import { getCronJobSchedule } from '../schedule/cron-job.js';
 import { getFullKey, getJobTable } from '../schedule/job-table.js';
 import { type DeclaredTimer, getDeclaredSchedule, getDeclaredTimer } from '../schedule/method.schedule.js';
 import { getBoundLocker } from './lock.binding.js';
-import type { JobRule } from '../metadata/lock.rule.js';
+import type { JobRule } from '../metadata/job.rule.js';
 import type { LockCallback, LockedMethod, Method } from '../metadata/method.description.js';
 
 /** What a call of a job's method does with the method's body. */

@@ -5,7 +5,7 @@ import type { Locker } from '../../core/locker.js';
 import { ignoreCommittedTick } from '../../core/recipes/once/tick-fence.js';
 import { callWithAction, getMethodJob, type JobAction, missingScheduleError } from '../invocation/job.method.js';
 import { getBoundLockService } from '../invocation/lock.binding.js';
-import type { JobRule } from '../metadata/lock.rule.js';
+import type { JobRule } from '../metadata/job.rule.js';
 import { mayCallSuper, type LockedMember, getLockedMethods } from '../metadata/lock.metadata.js';
 import { isReadableCronJob, mergeDroppedTicks, onNewSchedule } from '../schedule/cron-job.js';
 import { getFullKey, getJobTable, type MethodJobEntry } from '../schedule/job-table.js';

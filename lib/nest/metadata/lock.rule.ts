@@ -1,102 +1,18 @@
+// The parsed options of one lock decorator, and the settings that they give each call.
+
 import type { LockMode } from '../../core/contract/backend.js';
 import { findInheritedLease, findJoinableLease } from '../../core/lease/current-lease.js';
-import { LockKeyError, LockOptionsError } from '../../core/contract/errors.js';
+import { LockOptionsError } from '../../core/contract/errors.js';
 import { toStoreKey } from '../../core/contract/key.js';
 import type { Lease } from '../../core/lease/lease.js';
 import type { LeaseSet } from '../../core/lease/lease-set.js';
 import type { Locker } from '../../core/locker.js';
-import { parseDuration, type Duration } from '../../core/contract/duration.js';
-import type {
-  CallOptions,
-  JobOptions,
-  OnUnavailable,
-  Settings,
-  Taken,
-  UnavailableOption,
-  UsingOptions,
-} from '../../core/contract/options.js';
-import { MAX_PERMITS, prepare } from '../../core/contract/prepare.js';
-import { prepareJob } from '../../core/recipes/recipe-options.js';
+import type { OnUnavailable, Settings, Taken, UnavailableOption, UsingOptions } from '../../core/contract/options.js';
+import { prepare } from '../../core/contract/prepare.js';
+import type { BatchOption, DecoratorOptions, OnBusy, TickOptions, TransactionOption } from './decorator.options.js';
 import { DEFAULT_BACKEND } from './default-backend.js';
-
-/** The data source that `transaction: true` refers to. */
-const DEFAULT_DATA_SOURCE = 'default';
-
-/**
- * What a decorated method does when the lock is busy. `'skip'` is only allowed if the method's result type includes
- * `undefined`. A function receives the error and the method's arguments, and its return value becomes the method's
- * result.
- */
-export type OnBusy = 'throw' | 'skip' | ((busy: Taken, ...args: never[]) => unknown);
-
-/** Options that `@Locked` and `@UseLock` share. `B` is the type of `onBusy`, and `P` that of a `permits` function. */
-export interface DecoratorOptions<B = OnBusy, P = never>
-  extends Omit<CallOptions, 'signal' | 'permits'>, Pick<UsingOptions, 'onLost' | 'awaitRelease'> {
-  /**
-   * Makes the lock a semaphore with this many concurrent holders across all processes, from 1 to 1000. A function
-   * returns the limit for each call. If callers use different values for a key, the smallest applies.
-   */
-  readonly permits?: number | P | undefined;
-  /**
-   * What to do if the lock is still busy after `wait`: `'throw'` (default), `'skip'` the method, or return a function's
-   * result.
-   */
-  readonly onBusy?: B | undefined;
-  /** Name of the backend to use, if LockModule has several `backends`. */
-  readonly backend?: string | undefined;
-}
-
-/** Only for `@Locked`. With `@UseLock`, transactions are left to the handler's interceptors. */
-export interface TransactionOption {
-  /**
-   * Runs the method in a database transaction while the lock is held. The transaction starts with a fencing check, which
-   * rejects a holder whose fencing token is stale. Pass `true` for the default client in the `transactions` option of
-   * LockModule or for TypeORM's default data source, or the name of another one.
-   *
-   * Only queries on the transaction's client are part of the transaction. Get it with `currentTransaction(client)` from
-   * 'nestjs-locked/fencing', or for TypeORM with `currentTransaction()` from 'nestjs-locked/typeorm'. An injected client
-   * or repository uses a different connection, unless LockModule has `joinRepositories: true` for TypeORM, or the
-   * client comes from `joinTransactions()`.
-   *
-   * The method joins its caller's transaction if that has fenced all its keys. If it then throws, the transaction rolls
-   * back even if the error is caught. Publish events with `afterCommit()`.
-   *
-   * Requires the fence table. See `fencedTransaction`.
-   */
-  readonly transaction?: boolean | string | undefined;
-}
-
-/** Only for `@Locked`. `N` is the type of `batch`, which the compiler checks if it is a literal. */
-export interface BatchOption<N = number> {
-  /**
-   * Lets the calls that wait in one process share a run of the method, with at most this many items. The last parameter
-   * is the list of items, and the method returns one result per item. Calls share a run if their other arguments are equal.
-   *
-   * Running `[a, b]` must equal running `[a]` and then `[b]`, also if both are the same request. The method runs in no
-   * caller's async context. If it throws, it runs again with fewer items, so put other effects in `afterCommit()`.
-   *
-   * The lock does not separate the items of a run. `Promise.all(amounts.map((amount) => this.debitOne(id, amount)))` is
-   * therefore **wrong**: every item reads the same balance, and all writes but one are lost. Read once, decide for each
-   * item in order, and write once.
-   *
-   * Requires one key, `transaction`, and `strict` in LockModule.
-   */
-  readonly batch?: N | undefined;
-}
-
-/** Options of `@Locked` for methods that have `@Cron` or `@Interval`. */
-export interface TickOptions {
-  /**
-   * With `'tick'`, each scheduled run (tick) of the method happens in only one process. If that process crashes during
-   * the run, another process runs the tick again.
-   */
-  readonly once?: 'tick' | undefined;
-  /**
-   * Requires `once`. At startup, runs the most recent tick if no process has run it and it is no older than this
-   * duration. By default, a starting process only takes over a run that another process began and did not finish.
-   */
-  readonly catchUp?: Duration | undefined;
-}
+import { type JobRule, type KeyResolver, parseJobOptions } from './job.rule.js';
+import { parseBatchOption, parsePermits, parseTransactionOption } from './option.parsers.js';
 
 /** The values that differ between calls. */
 interface CallDetails {
@@ -115,16 +31,6 @@ interface CallDescription {
 }
 
 export type LeaseOrSet = Lease | LeaseSet;
-
-type KeyResolver = (self: unknown, args: readonly unknown[]) => string | readonly string[];
-
-/** The options of a method with `once: 'tick'`. */
-export interface JobRule {
-  readonly options: JobOptions;
-  readonly catchUpMs: number;
-  /** @throws LockKeyError if a key function does not return one valid key */
-  getKey(instance: unknown): string;
-}
 
 /**
  * The options of a lock decorator. They are validated when the class is defined, and merged with the defaults once per
@@ -262,51 +168,4 @@ export class LockRule {
     if (onUnavailable) settings = { ...settings, onUnavailable: (error) => onUnavailable.call(self, error, ...args) };
     return signal ? { ...settings, signal } : settings;
   }
-}
-
-function parsePermits(result: unknown, label: string): number {
-  if (typeof result === 'number' && Number.isInteger(result) && result >= 1 && result <= MAX_PERMITS) return result;
-  const got = typeof result === 'number' || result === undefined ? String(result) : `a value of type ${typeof result}`;
-  throw new LockOptionsError(
-    'permits',
-    `of ${JSON.stringify(label)} must synchronously return a whole number from 1 to ${String(MAX_PERMITS)}, got ${got}.`,
-  );
-}
-
-function parseJobOptions(
-  resolveKeys: KeyResolver,
-  once: unknown,
-  catchUp: unknown,
-  options: JobOptions,
-): LockRule['job'] {
-  if (once === undefined) {
-    if (catchUp === undefined) return undefined;
-    throw new LockOptionsError('catchUp', "requires `once: 'tick'`. Add that option, or remove `catchUp`.");
-  }
-  if (once !== 'tick') throw new LockOptionsError('once', "must be 'tick'.");
-  prepareJob(options);
-  const getKey = (instance: unknown): string => {
-    const key = resolveKeys(instance, []);
-    if (typeof key === 'string') return key;
-    throw new LockKeyError(`The key function of the job ${String(options.label)} returned an array. Return one key.`);
-  };
-  return { getKey, options, catchUpMs: catchUp === undefined ? 0 : parseDuration('catchUp', catchUp) };
-}
-
-function parseBatchOption(batch: number, decorator: string, dataSource: string | undefined, once: unknown): number {
-  const fail = (problem: string): never => {
-    throw new LockOptionsError('batch', problem);
-  };
-  if (decorator !== '@Locked') fail('is only for @Locked.');
-  if (!Number.isSafeInteger(batch) || batch < 1) fail('must be a whole number of items, at least 1.');
-  if (once !== undefined) fail('cannot be combined with `once`, because a job has no items. Remove one of them.');
-  if (dataSource === undefined) fail('requires `transaction`, because a run that fails must leave nothing behind.');
-  return batch;
-}
-
-function parseTransactionOption(transaction: unknown): string | undefined {
-  if (transaction === false) return undefined;
-  if (transaction === true) return DEFAULT_DATA_SOURCE;
-  if (typeof transaction === 'string' && transaction !== '') return transaction;
-  throw new LockOptionsError('transaction', 'must be true, false, or the name of a data source.');
 }

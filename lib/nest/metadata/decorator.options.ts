@@ -1,0 +1,80 @@
+// The options of `@Locked` and `@UseLock`, as the application writes them. `LockRule` is their parsed form.
+
+import type { Duration } from '../../core/contract/duration.js';
+import type { CallOptions, Taken, UsingOptions } from '../../core/contract/options.js';
+
+/**
+ * What a decorated method does when the lock is busy. `'skip'` is only allowed if the method's result type includes
+ * `undefined`. A function receives the error and the method's arguments, and its return value becomes the method's
+ * result.
+ */
+export type OnBusy = 'throw' | 'skip' | ((busy: Taken, ...args: never[]) => unknown);
+
+/** Options that `@Locked` and `@UseLock` share. `B` is the type of `onBusy`, and `P` that of a `permits` function. */
+export interface DecoratorOptions<B = OnBusy, P = never>
+  extends Omit<CallOptions, 'signal' | 'permits'>, Pick<UsingOptions, 'onLost' | 'awaitRelease'> {
+  /**
+   * Makes the lock a semaphore with this many concurrent holders across all processes, from 1 to 1000. A function
+   * returns the limit for each call. If callers use different values for a key, the smallest applies.
+   */
+  readonly permits?: number | P | undefined;
+  /**
+   * What to do if the lock is still busy after `wait`: `'throw'` (default), `'skip'` the method, or return a function's
+   * result.
+   */
+  readonly onBusy?: B | undefined;
+  /** Name of the backend to use, if LockModule has several `backends`. */
+  readonly backend?: string | undefined;
+}
+
+/** Only for `@Locked`. With `@UseLock`, transactions are left to the handler's interceptors. */
+export interface TransactionOption {
+  /**
+   * Runs the method in a database transaction while the lock is held. The transaction starts with a fencing check, which
+   * rejects a holder whose fencing token is stale. Pass `true` for the default client in the `transactions` option of
+   * LockModule or for TypeORM's default data source, or the name of another one.
+   *
+   * Only queries on the transaction's client are part of the transaction. Get it with `currentTransaction(client)` from
+   * 'nestjs-locked/fencing', or for TypeORM with `currentTransaction()` from 'nestjs-locked/typeorm'. An injected client
+   * or repository uses a different connection, unless LockModule has `joinRepositories: true` for TypeORM, or the
+   * client comes from `joinTransactions()`.
+   *
+   * The method joins its caller's transaction if that has fenced all its keys. If it then throws, the transaction rolls
+   * back even if the error is caught. Publish events with `afterCommit()`.
+   *
+   * Requires the fence table. See `fencedTransaction`.
+   */
+  readonly transaction?: boolean | string | undefined;
+}
+
+/** Only for `@Locked`. `N` is the type of `batch`, which the compiler checks if it is a literal. */
+export interface BatchOption<N = number> {
+  /**
+   * Lets the calls that wait in one process share a run of the method, with at most this many items. The last parameter
+   * is the list of items, and the method returns one result per item. Calls share a run if their other arguments are equal.
+   *
+   * Running `[a, b]` must equal running `[a]` and then `[b]`, also if both are the same request. The method runs in no
+   * caller's async context. If it throws, it runs again with fewer items, so put other effects in `afterCommit()`.
+   *
+   * The lock does not separate the items of a run. `Promise.all(amounts.map((amount) => this.debitOne(id, amount)))` is
+   * therefore **wrong**: every item reads the same balance, and all writes but one are lost. Read once, decide for each
+   * item in order, and write once.
+   *
+   * Requires one key, `transaction`, and `strict` in LockModule.
+   */
+  readonly batch?: N | undefined;
+}
+
+/** Options of `@Locked` for methods that have `@Cron` or `@Interval`. */
+export interface TickOptions {
+  /**
+   * With `'tick'`, each scheduled run (tick) of the method happens in only one process. If that process crashes during
+   * the run, another process runs the tick again.
+   */
+  readonly once?: 'tick' | undefined;
+  /**
+   * Requires `once`. At startup, runs the most recent tick if no process has run it and it is no older than this
+   * duration. By default, a starting process only takes over a run that another process began and did not finish.
+   */
+  readonly catchUp?: Duration | undefined;
+}
