@@ -71,7 +71,7 @@ describe('the packed tarball in a NestJS 11 application', () => {
   it('can be bundled, because its lazily loaded modules import no driver statically', async () => {
     const dist = join(packed.folder, 'node_modules/nestjs-locked/dist/lib');
     const lazyModules = await Promise.all(
-      ['backends/backend.loader.js', 'nest/service/lock.transactions.js'].map(async (file) => {
+      ['backends/backend.loader.js', 'nest/service/data-source.registry.js'].map(async (file) => {
         const code = await readFile(join(dist, file), 'utf8');
         return [...code.matchAll(/import\('(\.[^']+)'\)/g)].map(([, path = '']) => join(dist, dirname(file), path));
       }),
