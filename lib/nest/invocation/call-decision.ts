@@ -1,33 +1,79 @@
-/** What is known about a call of a method with `transaction` whose caller owns a transaction that is not settled. */
+/*
+ * Decides what happens to a nested call: a call of a method with `transaction` from code that belongs to another
+ * transaction, the outer one. That code may be a task that nobody awaits, so the outer transaction may be ending or may
+ * have rolled back. `NestedCall` collects the facts, and acts on the decision.
+ */
+
+/**
+ * Whether the call suits the outer transaction.
+ *
+ * - `joinable`: it uses the same client, and nothing keeps it from joining.
+ * - `obstacle`: it uses the same client, but cannot join, for example because the transaction has not fenced its key.
+ * - `other client`: it uses another database client.
+ */
+export type Fit = 'joinable' | 'obstacle' | 'other client';
+
+/**
+ * How far the outer transaction has got.
+ *
+ * - `running`: its callback or one of its parts is still running, and it can commit.
+ * - `failing`: they are still running, but it is certain to roll back.
+ * - `undoing joined methods`: it is rolling back, and a method had joined it.
+ * - `closed`: it accepts no more parts in any other way. It is committing, rolling back, or settled.
+ */
+export type OuterPhase = 'running' | 'failing' | 'undoing joined methods' | 'closed';
+
+/**
+ * Whether and when the calling task has outlived the outer callback, while the transaction stays open only for
+ * operations such as TypeORM's `save()`.
+ */
+export type Outlived = 'no' | 'before the call' | 'during the call';
+
 export interface CallFacts {
-  readonly isSameClient: boolean;
-  /** Whether something keeps the call from joining, such as a key that the transaction has not fenced. */
-  readonly hasObstacle: boolean;
-  /** Whether the callback or one of its parts is still running. */
-  readonly acceptsParts: boolean;
-  readonly hasFailed: boolean;
-  readonly hasJoinedMethod: boolean;
-  /** Whether the calling task has outlived the callback, and the transaction waits only for operations such as `save()`. */
-  readonly isLeftOver: boolean;
-  /** Whether that was already so when the call was made. */
-  readonly wasLeftOver: boolean;
+  readonly fit: Fit;
+  readonly phase: OuterPhase;
+  readonly outlived: Outlived;
 }
 
 /**
- * - `join`: the call becomes a part of the transaction, and throws if that has failed.
- * - `begin`, `begin later`: it gets its own transaction, immediately or once the caller's is settled.
- * - `refuse`: its own transaction would be nested in the caller's.
+ * - `join`: the call becomes a part of the outer transaction, and throws if that has failed.
+ * - `begin`: it gets its own transaction.
+ * - `begin later`: it gets its own transaction once the outer one is settled.
+ * - `refuse`: it throws, because its own transaction would be nested in the outer one.
  */
 export type CallDecision = 'join' | 'begin' | 'begin later' | 'refuse';
 
-/** Unless the result is `join`, decide again once the call has its lock, because its caller may not have waited for it. */
-export function decideCall(facts: CallFacts): CallDecision {
-  const { isSameClient, hasObstacle, acceptsParts, hasFailed, hasJoinedMethod, isLeftOver, wasLeftOver } = facts;
-  // That the transaction still waits for a `save()` must not change the result of a task that has outlived its method.
-  if (wasLeftOver) return 'begin later';
-  if (!isSameClient) return 'begin';
-  // During the rollback, this may be the second half of what another joined method has begun.
-  if (!hasObstacle) return acceptsParts || (hasFailed && hasJoinedMethod) ? 'join' : 'begin';
-  if (!acceptsParts) return 'begin';
-  return isLeftOver && !hasFailed ? 'begin later' : 'refuse';
+/** What {@link getOuterPhase} reads of a unit of work. */
+export interface OuterTransaction {
+  readonly acceptsParts: boolean;
+  readonly failure: 'none' | 'recent' | 'old';
+  readonly hasJoinedMethod: boolean;
+  readonly isSettled: boolean;
+}
+
+export function getOuterPhase(outer: OuterTransaction): OuterPhase {
+  const hasFailed = outer.failure !== 'none';
+  if (outer.acceptsParts) return hasFailed ? 'failing' : 'running';
+  const isRollingBack = hasFailed && !outer.isSettled;
+  return isRollingBack && outer.hasJoinedMethod ? 'undoing joined methods' : 'closed';
+}
+
+export function decideCall({ fit, phase, outlived }: CallFacts): CallDecision {
+  // Without the pending `save()`, this task would have found the transaction closed. It must get the same result.
+  if (outlived === 'before the call') return 'begin later';
+  if (fit === 'other client') return 'begin';
+  const isJoinable = fit === 'joinable';
+  switch (phase) {
+    case 'running':
+      if (isJoinable) return 'join';
+      // If the callback has ended without the call, the transaction does not wait for it, so the call can wait instead.
+      return outlived === 'during the call' ? 'begin later' : 'refuse';
+    case 'failing':
+      return isJoinable ? 'join' : 'refuse';
+    case 'undoing joined methods':
+      // The call may be the second half of what a joined method has begun. Joining makes it fail too.
+      return isJoinable ? 'join' : 'begin';
+    case 'closed':
+      return 'begin';
+  }
 }

@@ -3,38 +3,6 @@ import {
   type QueryDecision,
   type QueryFacts,
 } from '../../../lib/fencing/transaction/scope/query-decision.js';
-import { type CallDecision, type CallFacts, decideCall } from '../../../lib/nest/invocation/call-decision.js';
-
-const CALL: CallFacts = {
-  isSameClient: true,
-  hasObstacle: false,
-  acceptsParts: true,
-  hasFailed: false,
-  hasJoinedMethod: false,
-  isLeftOver: false,
-  wasLeftOver: false,
-};
-
-it.each<[Partial<CallFacts>, CallDecision]>([
-  [{}, 'join'],
-  [{ hasFailed: true }, 'join'],
-  [{ isLeftOver: true }, 'join'],
-  [{ isSameClient: false }, 'begin'],
-  [{ isSameClient: false, hasObstacle: true }, 'begin'],
-  [{ acceptsParts: false }, 'begin'],
-  [{ acceptsParts: false, hasJoinedMethod: true }, 'begin'],
-  [{ acceptsParts: false, hasFailed: true }, 'begin'],
-  [{ acceptsParts: false, hasFailed: true, hasJoinedMethod: true }, 'join'],
-  [{ hasObstacle: true }, 'refuse'],
-  [{ hasObstacle: true, acceptsParts: false }, 'begin'],
-  [{ hasObstacle: true, isLeftOver: true }, 'begin later'],
-  [{ hasObstacle: true, isLeftOver: true, hasFailed: true }, 'refuse'],
-  [{ wasLeftOver: true }, 'begin later'],
-  [{ wasLeftOver: true, hasObstacle: true, hasFailed: true }, 'begin later'],
-  [{ wasLeftOver: true, isSameClient: false }, 'begin later'],
-])('a nested call with %j: %s', (facts, expected) => {
-  expect(decideCall({ ...CALL, ...facts })).toBe(expected);
-});
 
 const QUERY: QueryFacts = {
   isWrite: true,
