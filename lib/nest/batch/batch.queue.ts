@@ -1,4 +1,12 @@
+/*
+ * The waiting calls of a method with `batch`. Each has a place in the local queue of its key, like any other call. It is
+ * also in a group with the calls that may share its run, so that a holder finds those without searching the queue.
+ *
+ * The holder suspends the calls that it takes along. It later serves each of them, or resumes it so that it waits again.
+ */
+
 import type { BatchMember, QueuePlace } from '../../core/contract/batch-member.js';
+import { LockLostError } from '../../core/contract/errors.js';
 import { Fifo, type FifoEntry } from '../../core/util/fifo.js';
 
 /** The calls of one method on one instance that are waiting for their lock, by signature. */
@@ -9,11 +17,10 @@ export class WaitingCall implements BatchMember, FifoEntry<WaitingCall> {
   previous: WaitingCall | undefined = undefined;
   next: WaitingCall | undefined = undefined;
   readonly rollbackChecks: BatchMember['rollbackChecks'] = [];
-  place: QueuePlace | undefined;
-  /** The call's share of the results of its latest run. */
-  results: unknown[] | undefined;
-  /** The outcome of the holder, if that has served this call. */
-  servedWith: PromiseSettledResult<unknown> | undefined;
+  #place: QueuePlace | undefined;
+  #results: unknown[] | undefined;
+  /** Set once another call has served this one. */
+  #holderOutcome: PromiseSettledResult<unknown> | undefined;
   #group: Fifo<WaitingCall> | undefined;
   #deadlocks = 0;
 
@@ -27,8 +34,9 @@ export class WaitingCall implements BatchMember, FifoEntry<WaitingCall> {
   static resume(calls: readonly WaitingCall[]): void {
     const group = new Fifo<WaitingCall>();
     for (const call of calls.toReversed()) {
-      (call.#group = group).unshift(call);
-      call.place?.resume();
+      call.#group = group;
+      group.unshift(call);
+      call.#place?.resume();
     }
   }
 
@@ -42,12 +50,48 @@ export class WaitingCall implements BatchMember, FifoEntry<WaitingCall> {
     return this.#deadlocks;
   }
 
+  /** The call's share of the results of its latest run. They count only if that run has committed. */
+  get results(): unknown[] | undefined {
+    return this.#results;
+  }
+
+  get isServed(): boolean {
+    return this.#holderOutcome !== undefined;
+  }
+
+  recordResults(results: unknown[]): void {
+    this.#results = results;
+  }
+
+  /**
+   * Ends a suspended call whose items the holder has run.
+   *
+   * A waiter can only be granted or rejected, and this call must get no lease. The queue therefore rejects it with the
+   * served signal, which is this object itself. `CallRunner` recognises that, and resolves to `undefined` without
+   * running the callback. A third kind of outcome would add a check to every plain lock.
+   */
+  serve(holderOutcome: PromiseSettledResult<unknown>): void {
+    this.#holderOutcome = holderOutcome;
+    this.#place?.serve();
+  }
+
+  /** Returns the results of a served call, or throws the error of its holder. */
+  getServedResults(): unknown[] | undefined {
+    if (this.#holderOutcome?.status === 'rejected') throw withOwnResults(this.#holderOutcome.reason, this.#results);
+    return this.#results;
+  }
+
+  /** Removes and returns the checks that transactions have added under this call's lease. */
+  takeRollbackChecks(): BatchMember['rollbackChecks'] {
+    return this.rollbackChecks.splice(0);
+  }
+
   countDeadlock(): void {
     this.#deadlocks++;
   }
 
   onQueued(place: QueuePlace): void {
-    this.place = place;
+    this.#place = place;
     if (this.#group) return;
     this.#group = this.groups.get(this.signature) ?? new Fifo();
     this.groups.set(this.signature, this.#group);
@@ -61,7 +105,7 @@ export class WaitingCall implements BatchMember, FifoEntry<WaitingCall> {
     for (const call of this.#group ?? []) {
       if (call !== this && size + call.items.length > maxItems) break;
       call.leaveGroup();
-      if (call === this || !call.place?.suspend()) continue;
+      if (call === this || !call.#place?.suspend()) continue;
       size += call.items.length;
       taken.push(call);
     }
@@ -74,4 +118,11 @@ export class WaitingCall implements BatchMember, FifoEntry<WaitingCall> {
     group?.remove(this);
     if (group?.size === 0 && this.groups.get(this.signature) === group) this.groups.delete(this.signature);
   }
+}
+
+/** With `onLost: 'throw'`, the error of a run that has committed holds the results of one call. */
+function withOwnResults(error: unknown, result: unknown): unknown {
+  if (!(error instanceof LockLostError) || !error.completed) return error;
+  const { reason, key, backend, cause } = error;
+  return new LockLostError(reason, { key, backend, cause, completed: true, result });
 }

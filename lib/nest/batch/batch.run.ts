@@ -21,29 +21,118 @@ import { isDeadlock } from './is-deadlock.js';
 /** The halves of a run tend to deadlock too, and PostgreSQL takes a second to find each deadlock. */
 const MAX_DEADLOCKS = 2;
 
-export class BatchRun {
-  /** The calls that the holder has taken along. */
-  others: WaitingCall[] | undefined;
-  /** The latest transaction. It has a unit once the method has begun. */
-  #attempt: { unit?: UnitOfWork | undefined; before?: unknown[]; result?: 'valid' | 'invalid' } = {};
+/** What is known about one transaction of a run. */
+interface Attempt {
+  /** Missing until the method starts. */
+  readonly unit: UnitOfWork | undefined;
+  /** The contents of the items when the method started. They are read only if the attempt may be repeated. */
+  readonly itemsBefore: readonly unknown[];
+  /** `nothing` also stands for a method that has thrown. Results are valid if there is one per item. */
+  readonly returned: 'nothing' | 'valid results' | 'invalid results';
+}
 
+const NOT_STARTED: Attempt = { unit: undefined, itemsBefore: [], returned: 'nothing' };
+
+export class BatchRun {
+  /** The calls that the holder has taken along, and has not returned to the queue. */
+  #others: WaitingCall[] = [];
+  #hasTakenOthers = false;
+  #attempt = NOT_STARTED;
+
+  /** @param invoke Calls the method with these items in place of the holder's. */
   constructor(
     private readonly locked: LockedMethod,
     private readonly holder: WaitingCall,
-    readonly transaction: TransactionalCall,
+    private readonly transaction: TransactionalCall,
     private readonly invoke: (items: readonly unknown[]) => unknown,
   ) {}
 
   /** Runs under the lock, and returns the holder's own results. */
   async execute(lease: InternalLease): Promise<unknown> {
-    this.#attempt = {};
+    this.#attempt = NOT_STARTED;
     try {
-      await this.transaction.begin(() => this.#callMethod(lease))(lease);
+      const runTransaction = this.transaction.begin(() => this.#callMethod(lease));
+      await runTransaction(lease);
     } catch (error) {
-      if (this.#attempt.unit?.state !== 'committed') return await this.#repeat(lease, error);
+      const hasCommitted = this.#attempt.unit?.state === 'committed';
+      if (!hasCommitted) return await this.#repeatOrThrow(lease, error);
       warnAfterCommit(error);
     }
     return this.holder.results;
+  }
+
+  /** Call this after the release. It runs the callbacks of `afterCommit()`, if the run has committed. */
+  runCommitCallbacks(): Promise<unknown> {
+    return this.transaction.finish(Promise.resolve());
+  }
+
+  /** Ends the calls that are still part of the run. They succeed or fail together with the holder. */
+  serveOthers(holderOutcome: PromiseSettledResult<unknown>): void {
+    for (const call of this.#others) call.serve(holderOutcome);
+  }
+
+  /** Runs inside the transaction. */
+  async #callMethod(lease: InternalLease): Promise<void> {
+    // Not before BEGIN, so that the calls that arrive during it, such as those of the last run's callers, need not wait.
+    if (!this.#hasTakenOthers) this.#takeOthers(lease);
+    const items = Object.freeze(this.#listItems());
+    lease.observedCall?.onBatchStarted(items.length);
+    const mayRepeat = this.#others.length > 0 || this.#mayRepeatAlone;
+    this.#attempt = {
+      unit: UnitOfWork.current(),
+      itemsBefore: mayRepeat ? readProperties(items) : [],
+      returned: 'nothing',
+    };
+    const results = await this.invoke(items);
+    const hasOneResultPerItem = Array.isArray(results) && results.length === items.length;
+    this.#attempt = { ...this.#attempt, returned: hasOneResultPerItem ? 'valid results' : 'invalid results' };
+    if (!hasOneResultPerItem) throw createInvalidResultsError(this.locked.name, results, items.length);
+    this.#shareResults(results);
+  }
+
+  #takeOthers(lease: InternalLease): void {
+    const maxItems = this.locked.rule.batch as number;
+    if (lease.isSafe) this.#others = this.holder.takeAlong(maxItems);
+    this.#hasTakenOthers = true;
+  }
+
+  #shareResults(results: readonly unknown[]): void {
+    let start = 0;
+    for (const call of this.#listCalls()) {
+      const end = start + call.items.length;
+      call.recordResults(results.slice(start, end));
+      start = end;
+    }
+  }
+
+  /** Handles the `error` of an attempt that is not known to have committed. */
+  async #repeatOrThrow(lease: InternalLease, error: unknown): Promise<unknown> {
+    const { returned, itemsBefore } = this.#attempt;
+    if (!this.#canRepeatHelp(error)) throw error;
+
+    const rollbackChecks = this.holder.takeRollbackChecks();
+    const answers = await Promise.allSettled(rollbackChecks.map(async (check) => await check()));
+    const isRolledBack = isRollbackCertain(answers);
+    // The error may concern only one of the calls, so that of a lost lease takes precedence. The exception is the error
+    // of a COMMIT that may have taken effect.
+    const mayHaveFailedInCommit = !isRolledBack && returned !== 'nothing';
+    if (!mayHaveFailedInCommit) lease.assertHeld();
+    if (!isRolledBack) throw error;
+
+    const areItemsUnchanged = isDeepStrictEqual(itemsBefore, readProperties(this.#listItems()));
+    if (!areItemsUnchanged) throw createChangedItemsError(this.locked.name, error);
+    if (isDeadlock(error)) for (const call of this.#listCalls()) call.countDeadlock();
+    this.#returnCallsToQueue();
+    return await this.execute(lease);
+  }
+
+  /** Whether another attempt could end differently. That does not make it safe. */
+  #canRepeatHelp(error: unknown): boolean {
+    const { unit, returned } = this.#attempt;
+    const hasMethodStarted = unit !== undefined;
+    if (!hasMethodStarted || returned === 'invalid results' || error instanceof StaleTokenError) return false;
+    if (this.#others.length > 0) return true;
+    return this.#mayRepeatAlone && isDeadlock(error);
   }
 
   /** While the runs of other keys still deadlock, the server may abort a single call that only waits between them. */
@@ -51,48 +140,42 @@ export class BatchRun {
     return this.holder.deadlocks > 0 && this.holder.deadlocks <= MAX_DEADLOCKS;
   }
 
-  async #repeat(lease: InternalLease, error: unknown): Promise<unknown> {
-    const { unit, result, before } = this.#attempt;
-    if (!this.others || !unit || result === 'invalid' || error instanceof StaleTokenError) throw error;
-    if (this.others.length === 0 && !(this.#mayRepeatAlone && isDeadlock(error))) throw error;
-    const answers = await Promise.allSettled(this.holder.rollbackChecks.splice(0).map(async (check) => await check()));
-    // Fake locks add no check.
-    const isCertain = answers.length > 0 && answers.every((answer) => answer.status === 'fulfilled' && answer.value);
-    // The error may concern only one of the calls, so that of a lost lease takes precedence.
-    if (isCertain || result === undefined) lease.assertHeld();
-    if (!isCertain) throw error;
-    if (!isDeepStrictEqual(before, readProperties(this.#listItems()))) {
-      const message = `The items of ${this.locked.name} have changed, as they do in save() and insert(), so its failed run cannot repeat. Pass plain data, and change only copies.`;
-      throw new LockUsageError(message, { cause: error });
+  /** Makes the next attempt smaller. */
+  #returnCallsToQueue(): void {
+    if (this.holder.deadlocks >= MAX_DEADLOCKS) {
+      const allOthers = this.#others.splice(0);
+      WaitingCall.resumeSingly(allOthers);
+    } else {
+      const secondHalf = this.#others.splice(Math.floor(this.#others.length / 2));
+      WaitingCall.resume(secondHalf);
     }
-    if (isDeadlock(error)) for (const call of [this.holder, ...this.others]) call.countDeadlock();
-    if (this.holder.deadlocks >= MAX_DEADLOCKS) WaitingCall.resumeSingly(this.others.splice(0));
-    else WaitingCall.resume(this.others.splice(this.others.length >> 1));
-    return await this.execute(lease);
   }
 
-  async #callMethod(lease: InternalLease): Promise<void> {
-    const { name, rule } = this.locked;
-    // Not before BEGIN, so that the calls that arrive during it, such as those of the last run's callers, need not wait.
-    this.others ??= lease.isSafe ? this.holder.takeAlong(rule.batch as number) : [];
-    const items = Object.freeze(this.#listItems());
-    lease.observedCall?.onBatchStarted(items.length);
-    const mayRepeat = this.others.length > 0 || this.#mayRepeatAlone;
-    this.#attempt = { unit: UnitOfWork.current(), before: mayRepeat ? readProperties(items) : [] };
-    const results = await this.invoke(items);
-    if (!Array.isArray(results) || results.length !== items.length) {
-      this.#attempt.result = 'invalid';
-      const actual = Array.isArray(results) ? `an array of ${results.length}` : 'no array';
-      throw new LockUsageError(
-        `${name} returned ${actual} for a list of ${items.length}, so its transaction was rolled back. With \`batch\`, return one result per item, in the same order.`,
-      );
-    }
-    this.#attempt.result = 'valid';
-    let end = 0;
-    for (const call of [this.holder, ...this.others]) call.results = results.slice(end, (end += call.items.length));
+  /** Returns the calls in the order of their items. */
+  #listCalls(): WaitingCall[] {
+    return [this.holder, ...this.#others];
   }
 
   #listItems(): unknown[] {
-    return [this.holder, ...(this.others ?? [])].flatMap(({ items }) => items);
+    return this.#listCalls().flatMap(({ items }) => items);
   }
+}
+
+/** Every check must confirm the rollback. Fake locks add no check, and undo nothing. */
+function isRollbackCertain(answers: readonly PromiseSettledResult<boolean>[]): boolean {
+  return answers.length > 0 && answers.every((answer) => answer.status === 'fulfilled' && answer.value);
+}
+
+function createInvalidResultsError(name: string, results: unknown, itemCount: number): LockUsageError {
+  const actual = Array.isArray(results) ? `an array of ${results.length}` : 'no array';
+  return new LockUsageError(
+    `${name} returned ${actual} for a list of ${itemCount}, so its transaction was rolled back. With \`batch\`, return one result per item, in the same order.`,
+  );
+}
+
+function createChangedItemsError(name: string, cause: unknown): LockUsageError {
+  return new LockUsageError(
+    `The items of ${name} have changed, as they do in save() and insert(), so its failed run cannot repeat. Pass plain data, and change only copies.`,
+    { cause },
+  );
 }

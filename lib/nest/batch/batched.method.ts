@@ -1,13 +1,23 @@
-import { LockLostError } from '../../core/contract/errors.js';
-import { findCurrentLease } from '../../core/lease/current-lease.js';
-import type { InternalLease } from '../../core/lease/internal-lease.js';
+/*
+ * Handles the calls of a method with `batch`. Each call waits for the lock as usual, and ends in one of three ways:
+ *
+ * - It gets the lock. As the holder, it runs the method for itself and for the waiters that it takes along (`BatchRun`).
+ * - It is served: a holder has taken it along, and it gets its share of that holder's results, or the holder's error.
+ * - It is refused like any other call, for example after its `wait`.
+ *
+ * A caller that already holds a lock or is in a transaction shares no run, and takes the path of an ordinary method.
+ */
+
 import { ContextSlot } from '../../core/async-context/context-slot.js';
 import { runInRootContext } from '../../core/async-context/root-context.js';
+import { findCurrentLease } from '../../core/lease/current-lease.js';
+import type { InternalLease } from '../../core/lease/internal-lease.js';
 import { UnitOfWork } from '../../fencing/transaction/scope/unit-of-work.js';
 import { getBoundLocker, getBoundTransactionRunner } from '../invocation/lock.binding.js';
 import { callLocked } from '../invocation/locked.method.js';
 import { TransactionalCall } from '../invocation/transactional.call.js';
 import type { LockedMethod, Method } from '../metadata/method.description.js';
+import type { TransactionRunner } from '../service/lock.transactions.js';
 import { describeArguments } from './batch.arguments.js';
 import { checkBatchSettings } from './batch.options.js';
 import { type Groups, WaitingCall } from './batch.queue.js';
@@ -28,45 +38,50 @@ export function createBatchedMethod(locked: LockedMethod, method: Method): (self
   return async (self, args) => {
     const locker = getBoundLocker(self, rule.backendName, name);
     const transactions = getBoundTransactionRunner(self, name);
-    // Another call's run would be neither under the caller's lease nor in its transaction.
-    const isInUnit = (UnitOfWork.current()?.state ?? 'committed') !== 'committed';
-    if (findCurrentLease() || isInUnit || transactions.isInTransaction?.())
-      return await callLocked(locked, method, self, args);
+    if (mustRunAlone(transactions)) return await callLocked(locked, method, self, args);
     checkBatchSettings(name, rule, locker, transactions);
     transactions.assertSharedContext?.(dataSource, name);
 
     const key = locked.resolveKeys(self, args);
+    // Only calls with equal signatures share a run.
     const signature = `${finishingRuns.getStore() ?? 0} ${describeArguments(name, key, args)}`;
-    const groups = groupsByInstance.get(self as object) ?? (new Map() as Groups);
-    groupsByInstance.set(self as object, groups);
-    const call = new WaitingCall(groups, signature, [...(args.at(-1) as unknown[])]);
+    const items = [...(args.at(-1) as unknown[])];
+    const call = new WaitingCall(getGroups(groupsByInstance, self as object), signature, items);
     const settings = { ...rule.getCallSettings(locker, { signal: undefined, args, self }), batch: call };
-    let run: BatchRun | undefined;
+
+    // This is set only if the call becomes the holder.
+    let ownRun: BatchRun | undefined;
     const locking = locker.run(key, settings, (lease) => {
-      const invoke = (items: unknown): unknown => Reflect.apply(method, self, args.with(-1, items));
-      run = new BatchRun(locked, call, new TransactionalCall(locked, dataSource, self), invoke);
-      return run.execute(lease as InternalLease);
+      const invoke = (allItems: unknown): unknown => Reflect.apply(method, self, args.with(-1, allItems));
+      ownRun = new BatchRun(locked, call, new TransactionalCall(locked, dataSource, self), invoke);
+      return ownRun.execute(lease as InternalLease);
     });
     const [outcome] = await Promise.allSettled([locking]);
     call.leaveGroup();
-    if (run) await finish(run, outcome);
-    if (call.servedWith?.status === 'rejected') throw withResult(call.servedWith.reason, call.results);
-    return call.servedWith ? call.results : await locking;
+    if (ownRun) await finishRun(ownRun, outcome);
+    // For a served call, `locking` has resolved without a result. See `WaitingCall.serve()`.
+    if (call.isServed) return call.getServedResults();
+    return await locking;
   };
 }
 
-/** Follows the holder's release. It runs the callbacks of `afterCommit()`, and then ends the other calls. */
-async function finish({ transaction, others = [] }: BatchRun, outcome: PromiseSettledResult<unknown>): Promise<void> {
-  await runInRootContext(() => finishingRuns.run(++runCount, () => transaction.finish(Promise.resolve())));
-  for (const call of others) {
-    call.servedWith = outcome;
-    call.place?.serve();
-  }
+/** Another call's run would be neither under the caller's lease nor in its transaction. */
+function mustRunAlone(transactions: TransactionRunner): boolean {
+  const unit = UnitOfWork.current();
+  const isInUncommittedUnit = unit !== undefined && unit.state !== 'committed';
+  const holdsLease = findCurrentLease() !== undefined;
+  return holdsLease || isInUncommittedUnit || transactions.isInTransaction?.() === true;
 }
 
-/** With `onLost: 'throw'`, the error of a run that has committed holds the results of one call. */
-function withResult(error: unknown, result: unknown): unknown {
-  if (!(error instanceof LockLostError) || !error.completed) return error;
-  const { reason, key, backend, cause } = error;
-  return new LockLostError(reason, { key, backend, cause, completed: true, result });
+function getGroups(groupsByInstance: WeakMap<object, Groups>, instance: object): Groups {
+  const groups: Groups = groupsByInstance.get(instance) ?? new Map();
+  groupsByInstance.set(instance, groups);
+  return groups;
+}
+
+/** Follows the holder's release. It runs the callbacks of `afterCommit()`, and then ends the other calls. */
+async function finishRun(run: BatchRun, holderOutcome: PromiseSettledResult<unknown>): Promise<void> {
+  // Like the method, the callbacks work for all calls, and so run in no caller's async context.
+  await runInRootContext(() => finishingRuns.run(++runCount, () => run.runCommitCallbacks()));
+  run.serveOthers(holderOutcome);
 }
