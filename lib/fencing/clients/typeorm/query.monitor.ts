@@ -4,7 +4,7 @@ import { ContextSlot } from '../../../core/async-context/context-slot.js';
 import { intercept } from '../../../core/util/intercept.js';
 import { PendingWork } from '../../../core/util/pending-work.js';
 import type { SqlEngine } from '../../../sql-common/engine.js';
-import type { SavepointState } from '../../transaction/scope/commit-callbacks.js';
+import type { SavepointState } from '../../transaction/scope/savepoint-state.js';
 import { checkQueryInside, refuseIfStrict } from '../../transaction/scope/query.checks.js';
 import type { UnitOfWork } from '../../transaction/scope/unit-of-work.js';
 import { isWrite } from '../../transaction/statements/is-write.js';

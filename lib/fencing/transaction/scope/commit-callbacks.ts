@@ -1,14 +1,6 @@
 import { detached } from '../../../core/lease/current-lease.js';
 import type { InternalLease } from '../../../core/lease/internal-lease.js';
-
-/** A savepoint around some of a transaction's work. */
-export interface SavepointState {
-  state: 'open' | 'ending' | 'released' | 'rolled back';
-}
-
-export function isUndone(savepoints: readonly SavepointState[]): boolean {
-  return savepoints.some(({ state }) => state === 'rolled back');
-}
+import { isUndone, type SavepointState } from './savepoint-state.js';
 
 /** The callbacks of `afterCommit()` in one attempt of a transaction. They must not reject. */
 export class CommitCallbacks {

@@ -1,41 +1,77 @@
+/*
+ * The reasons why a transaction must not commit, even if the application has caught their errors.
+ *
+ * A failure remembers the savepoints around it. If one of them rolls back, the writes of the failed code are gone, and
+ * the failure no longer counts. A failure outside all savepoints always prevents the commit.
+ */
+
 import { LockUsageError } from '../../../core/contract/errors.js';
-import { isUndone, type SavepointState } from './commit-callbacks.js';
+import { isUndone, type SavepointState } from './savepoint-state.js';
 
 type Savepoints = readonly SavepointState[];
 
-/** The reasons why a transaction must not commit. One inside savepoints is void once any of them rolls back. */
-export class Failures {
-  readonly #list: { readonly error: unknown; readonly savepoints: Savepoints; readonly wrapsCause: boolean }[] = [];
+interface Failure {
+  readonly error: unknown;
+  readonly savepoints: Savepoints;
+  /** Whether `error` is our explanation, with the application's own error as its `cause`. */
+  readonly isWrapper: boolean;
+}
 
+export class Failures {
+  #list: Failure[] = [];
+  #isClosed = false;
+
+  /** Whether there is a failure that no savepoint can undo. */
   get isCertain(): boolean {
     return this.#list.some(({ savepoints }) => savepoints.length === 0);
   }
 
-  add(error: unknown, savepoints: Savepoints): void {
-    this.#list.push({ error, savepoints, wrapsCause: false });
+  /** Records an error of this library, such as a refused query. */
+  add(error: unknown, savepoints: Savepoints = []): void {
+    if (this.#isClosed) return;
+    this.#list.push({ error, savepoints, isWrapper: false });
   }
 
-  /** Records that the application's code has thrown `cause`. */
+  /** Records that the application's code, which `name` describes, has thrown `cause`. */
   addThrown(name: string, cause: unknown, savepoints: Savepoints = []): void {
+    if (this.#isClosed) return;
     const error = new LockUsageError(
       `${name} failed inside a fenced transaction, which therefore rolls back even if the error is caught. Await it and let its ` +
         'error propagate, or return a value instead of throwing for an expected outcome.',
       { cause },
     );
-    this.#list.push({ error, savepoints, wrapsCause: true });
+    this.#list.push({ error, savepoints, isWrapper: true });
   }
 
-  /** @param own If given, a failure inside any other savepoint is ignored, because that may still roll back. */
-  assertNone(own?: Savepoints): void {
-    const isOthers = (savepoint: SavepointState): boolean =>
-      savepoint.state !== 'released' && own?.includes(savepoint) === false;
-    const failure = this.#list.find(({ savepoints }) => !isUndone(savepoints) && !savepoints.some(isOthers));
+  /** @throws the error of the first failure that has not been undone */
+  assertNone(): void {
+    const failure = this.#list.find(({ savepoints }) => !isUndone(savepoints));
     if (failure) throw failure.error;
   }
 
-  /** After `Promise.allSettled()`, a method may throw the error of a part that was refused because another had failed. */
+  /**
+   * Like {@link assertNone}, for code that is about to start inside `ownSavepoints`. It ignores a failure inside the
+   * savepoint of other code, as long as that savepoint may still roll back.
+   */
+  assertNoneAffects(ownSavepoints: Savepoints): void {
+    const mayBeUndoneByOthers = (savepoint: SavepointState): boolean =>
+      savepoint.state !== 'released' && !ownSavepoints.includes(savepoint);
+    const failure = this.#list.find(({ savepoints }) => !isUndone(savepoints) && !savepoints.some(mayBeUndoneByOthers));
+    if (failure) throw failure.error;
+  }
+
+  /**
+   * Returns the application's own error if `thrown` is one of our wrappers, and otherwise `thrown`. A method may throw a
+   * wrapper after `Promise.allSettled()`, where one call has failed and the next was therefore refused.
+   */
   toOriginalError(thrown: unknown): unknown {
-    const isOwn = this.#list.some(({ error, wrapsCause }) => wrapsCause && error === thrown);
-    return isOwn ? this.toOriginalError((thrown as Error).cause) : thrown;
+    const isOwnWrapper = this.#list.some(({ error, isWrapper }) => isWrapper && error === thrown);
+    return isOwnWrapper ? this.toOriginalError((thrown as Error).cause) : thrown;
+  }
+
+  /** Forgets all failures and ignores later ones, so that a task that outlives the transaction keeps no error alive. */
+  close(): void {
+    this.#isClosed = true;
+    this.#list = [];
   }
 }

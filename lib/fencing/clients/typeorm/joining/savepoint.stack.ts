@@ -9,7 +9,7 @@ import { LockUsageError } from '../../../../core/contract/errors.js';
 import { ContextSlot } from '../../../../core/async-context/context-slot.js';
 import { intercept, type Method } from '../../../../core/util/intercept.js';
 import type { PendingWork } from '../../../../core/util/pending-work.js';
-import type { SavepointState } from '../../../transaction/scope/commit-callbacks.js';
+import type { SavepointState } from '../../../transaction/scope/savepoint-state.js';
 import { createLateQueryError } from '../../../transaction/transaction.errors.js';
 
 /** Refers to no runner, because a timer can keep it for long. */
