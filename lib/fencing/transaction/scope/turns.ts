@@ -1,18 +1,25 @@
 /*
- * The parts of a transaction share its connection, so a row lock does not separate them. Those with the same parent
- * therefore run one at a time, in order. A method gets its turn before its keys, because the running part may need them.
+ * The parts of a transaction (its joined methods and nested transactions) share its connection, so a row lock does not
+ * separate them. Those with the same parent therefore run one at a time, in order. A method gets its turn before it
+ * takes its keys, because the running part may need them.
  *
- * Parts may also wait for each other. If the whole transaction stalls, one more starts, unless it shares a key with an
- * earlier one.
+ * A running part may itself be waiting for a later one, which would be a deadlock. So if the whole transaction stalls,
+ * one more part starts beside the running ones, unless it shares a key with an earlier part.
+ *
+ * There are two clocks. The time behind a busy key counts against the caller's `wait`, so it is measured on the Locker's
+ * clock, like every other wait for a key. A stall must end before the database server's idle timeout, which runs in
+ * real time, so it uses a real timer.
  */
 
 import type { Clock } from '../../../core/time/clock.js';
 import { startWatchdog } from '../../../core/time/watchdog.js';
+import { KeyQueues, type KeyReservation } from './key-queues.js';
 
 export const OVERLAP =
   'ran two nested transactions or joined methods at the same time. This is unsafe: they share a connection, so a row lock ' +
   'does not separate them. Await them one after the other, and pass an open transaction on instead of beginning another.';
 
+/** The place of one part in the order. */
 export interface Turn {
   /** Resolves when the part may start, and rejects after {@link cancel}. */
   readonly started: Promise<void>;
@@ -29,102 +36,96 @@ export interface Turn {
 export interface StallDetector {
   /** Returns how long until the transaction counts as stalled, if nothing happens in the meantime. */
   getRemainingMs(): number;
+  /** Called when a stall has started a part beside a running one. */
   onOverlap(): void;
 }
 
-/** The parts that have one key, in order. Only the first may be running. */
-class KeyUse {
-  readonly turns = new Set<Turn>();
-  #endedMs = 0;
-  #runningSince: number | undefined;
-
-  constructor(private readonly clock: Pick<Clock, 'mono'>) {}
-
-  /** The total time for which a part has run on the key. */
-  get usedMs(): number {
-    return this.#endedMs + (this.#runningSince === undefined ? 0 : this.clock.mono() - this.#runningSince);
-  }
-
-  setRunning(isRunning: boolean): void {
-    this.#endedMs = this.usedMs;
-    this.#runningSince = isRunning ? this.clock.mono() : undefined;
-  }
+/** Settles {@link Turn.started}. */
+interface Waiter {
+  resolve(): void;
+  reject(error: unknown): void;
 }
 
-/** The parts that have one parent. */
+/** The parts that have one parent. Each is represented by the reservation of its keys, even if it has none. */
 export class Turns {
-  /** The function that starts each waiting part, in order. */
-  readonly #waiting = new Map<Turn, () => void>();
-  readonly #running = new Set<Turn>();
-  readonly #byKey = new Map<string, KeyUse>();
-  #cancelWatchdog: (() => void) | undefined;
+  /** In order of arrival. */
+  readonly #waiting = new Map<KeyReservation, Waiter>();
+  readonly #running = new Set<KeyReservation>();
+  readonly #keyQueues: KeyQueues;
+  #cancelStallTimer: (() => void) | undefined;
 
   constructor(
-    private readonly clock: Pick<Clock, 'mono'>,
+    lockerClock: Pick<Clock, 'mono'>,
     private readonly stall: StallDetector,
-  ) {}
+  ) {
+    this.#keyQueues = new KeyQueues(lockerClock);
+  }
 
+  /** Whether no part is running. */
   get isIdle(): boolean {
     return this.#running.size === 0;
   }
 
   enqueue(keys: readonly string[] = []): Turn {
-    const uses = keys.map((key) => {
-      const use = this.#byKey.get(key) ?? new KeyUse(this.clock);
-      this.#byKey.set(key, use);
-      return { key, use, usedMs: use.usedMs };
-    });
-    let start!: () => void;
-    let reject!: (error: unknown) => void;
-    const turn: Turn = {
-      started: new Promise((...settle) => ([start, reject] = settle)),
-      findBusyKey: () => uses.find(({ use }) => use.turns.values().next().value !== turn)?.key,
-      getBusyMs: () => uses.reduce((ms, { use, usedMs }) => Math.max(ms, use.usedMs - usedMs), 0),
-      cancel: (error) => {
-        if (this.#waiting.delete(turn)) reject(error);
-      },
-      end: () => {
-        const wasRunning = this.#running.delete(turn);
-        for (const { key, use } of uses) {
-          if (wasRunning) use.setRunning(false);
-          if (use.turns.delete(turn) && use.turns.size === 0) this.#byKey.delete(key);
-        }
-        this.#advance();
-      },
-    };
-    for (const { use } of uses) use.turns.add(turn);
-    this.#waiting.set(turn, () => {
-      for (const { use } of uses) use.setRunning(true);
-      start();
-    });
+    const part = this.#keyQueues.reserve(keys);
+    const started = new Promise<void>((resolve, reject) => this.#waiting.set(part, { resolve, reject }));
     this.#advance();
-    return turn;
+    return {
+      started,
+      findBusyKey: () => part.findBusyKey(),
+      getBusyMs: () => part.getBusyMs(),
+      cancel: (error) => this.#cancel(part, error),
+      end: () => this.#end(part),
+    };
+  }
+
+  #cancel(part: KeyReservation, error: unknown): void {
+    const waiter = this.#waiting.get(part);
+    this.#waiting.delete(part);
+    waiter?.reject(error);
+  }
+
+  #end(part: KeyReservation): void {
+    this.#running.delete(part);
+    part.release();
+    this.#advance();
   }
 
   #advance(): void {
     if (this.isIdle) this.#startNext();
-    this.#cancelWatchdog?.();
-    // While no waiting part can start, its own `wait` or the end of another part comes first.
-    this.#cancelWatchdog =
-      this.#waiting.size > 0 ? startWatchdog(this.stall.getRemainingMs(), () => this.#onTimer(), true) : undefined;
+    this.#restartStallTimer();
   }
 
-  #onTimer(): void {
-    if (this.stall.getRemainingMs() <= 0) {
-      if (!this.#startNext()) return;
-      this.stall.onOverlap();
-    }
-    this.#advance();
-  }
-
+  /** Starts the first waiting part whose keys are free. Returns whether there was one. */
   #startNext(): boolean {
-    for (const [turn, start] of this.#waiting) {
-      if (turn.findBusyKey() !== undefined) continue;
-      this.#waiting.delete(turn);
-      this.#running.add(turn);
-      start();
+    for (const [part, waiter] of this.#waiting) {
+      if (part.findBusyKey() !== undefined) continue;
+      this.#waiting.delete(part);
+      this.#running.add(part);
+      part.start();
+      waiter.resolve();
       return true;
     }
     return false;
+  }
+
+  #restartStallTimer(): void {
+    this.#cancelStallTimer?.();
+    this.#cancelStallTimer = undefined;
+    if (this.#waiting.size === 0) return;
+    const keepsProcessAlive = true;
+    this.#cancelStallTimer = startWatchdog(this.stall.getRemainingMs(), () => this.#onStallTimer(), keepsProcessAlive);
+  }
+
+  #onStallTimer(): void {
+    // The transaction may have made progress since the timer was set.
+    const isStalled = this.stall.getRemainingMs() <= 0;
+    if (isStalled) {
+      const hasStarted = this.#startNext();
+      // All waiting parts are behind a busy key, so another timer would not help. The next part to end restarts it.
+      if (!hasStarted) return;
+      this.stall.onOverlap();
+    }
+    this.#advance();
   }
 }
