@@ -1,40 +1,73 @@
-import type { UnitOfWork } from './unit-of-work.js';
+/*
+ * Code that a fenced transaction has started may send a query on another connection, where the query is neither fenced
+ * nor rolled back. This file decides whether that is a mistake. query.checks.ts gathers the facts, and acts on the result.
+ */
 
-/** What is known about a query that a transaction's code sends on another connection of the same client. */
+import type { FailureAge, UnitState } from './life-cycle.js';
+
+export type QuerySender =
+  /** The transaction's callback, or a task that it has started. */
+  | 'owner'
+  /** A joined method or nested transaction of the owner, while it is running. */
+  | 'part'
+  /** An event handler that nobody waits for, and that works independently. */
+  | 'handler'
+  /** Such a handler that has joined one of the transaction's leases, and so relies on its protection. */
+  | 'joined handler';
+
 export interface QueryFacts {
   readonly isWrite: boolean;
-  /** A `part` is a joined call that is still running. A `joined handler` is an event handler that has joined the lease. */
-  readonly sender: 'owner' | 'part' | 'handler' | 'joined handler';
-  readonly state: UnitOfWork['state'];
+  readonly sender: QuerySender;
+  readonly state: UnitState;
+  /** Whether the transaction itself has written. */
   readonly hasWritten: boolean;
-  /** Whether the transaction has rolled back or is certain to, and whether that was over a lease length ago. */
-  readonly failure: 'none' | 'recent' | 'old';
+  readonly failure: FailureAge;
   /** Whether the write would have joined the open transaction, or may be the other half of a refused write. */
   readonly belongedInside: boolean;
   /** Whether the method has `batch`, so that it may run again after a rollback. */
   readonly isBatch?: boolean;
 }
 
-export type QueryDecision = 'allow' | 'stale read' | 'bypass' | 'after rollback' | 'warn' | 'warn after a rollback';
+/** To report a mistake is to warn about it, or with `strict` or `batch` to refuse the query. A mere warning refuses nothing. */
+export type QueryDecision =
+  | 'allow'
+  /** A handler reads, and cannot see the uncommitted writes that its event is about. */
+  | 'report stale read'
+  /** A write goes around the transaction. */
+  | 'report bypass'
+  /** A write would be stored, although the work that it belongs to is rolled back. */
+  | 'report write after rollback'
+  | 'warn now'
+  | 'warn if it rolls back';
 
-export function decideQuery({
-  isWrite,
-  sender,
-  state,
-  hasWritten,
-  failure,
-  belongedInside,
-  isBatch,
-}: QueryFacts): QueryDecision {
+export function decideQuery(facts: QueryFacts): QueryDecision {
+  const { isWrite, sender, state } = facts;
   if (state === 'committed') return 'allow';
-  if (!isWrite) return sender.endsWith('handler') && hasWritten && state !== 'rolled back' ? 'stale read' : 'allow';
+  if (!isWrite) return decideRead(facts);
   if (sender === 'handler') return 'allow';
-  if (state === 'open' || sender === 'part') return 'bypass';
-  // Even a pending COMMIT can still fail, and each repeat would then store the write again.
-  if (isBatch) return failure === 'none' ? 'bypass' : 'after rollback';
+  const isInTransactionCode = state === 'open' || sender === 'part';
+  return isInTransactionCode ? 'report bypass' : decideLateWrite(facts);
+}
+
+function decideRead({ sender, state, hasWritten }: QueryFacts): QueryDecision {
+  const isHandler = sender === 'handler' || sender === 'joined handler';
+  const hasUncommittedWrites = hasWritten && state !== 'rolled back';
+  return isHandler && hasUncommittedWrites ? 'report stale read' : 'allow';
+}
+
+/** Decides about a write of a task that is still running after the callback has ended. */
+function decideLateWrite({ failure, belongedInside, isBatch }: QueryFacts): QueryDecision {
+  // Even a pending COMMIT can still fail, and each repeat of the batch would then store the write again.
+  if (isBatch) return failure === 'none' ? 'report bypass' : 'report write after rollback';
   if (!belongedInside) return 'allow';
-  // The write is correct if the pending COMMIT succeeds, and it is too late to refuse it otherwise.
-  if (failure === 'none') return 'warn after a rollback';
-  // A timer that first started in the failed call must not be refused forever.
-  return failure === 'recent' ? 'after rollback' : 'warn';
+  switch (failure) {
+    case 'none':
+      // The write is correct if the pending COMMIT succeeds, and it is too late to refuse it otherwise.
+      return 'warn if it rolls back';
+    case 'recent':
+      return 'report write after rollback';
+    case 'old':
+      // A timer that first started in the failed call must not be refused forever.
+      return 'warn now';
+  }
 }

@@ -4,7 +4,7 @@
 import { LockUsageError } from '../../../core/contract/errors.js';
 import { getLeaseScope, isInsideReentrantCall, listLeases } from '../../../core/lease/current-lease.js';
 import { recordLoadSource } from '../../../core/recipes/refresh/enclosing-loads.js';
-import { decideQuery } from './query-decision.js';
+import { decideQuery, type QuerySender } from './query-decision.js';
 import type { UnitOfWork } from './unit-of-work.js';
 import { type WarningId, WARNINGS } from '../../../core/warnings/warning-catalogue.js';
 
@@ -22,6 +22,7 @@ const AFTER_ROLLBACK =
   'left a task running that wrote although the transaction was rolled back. This is unsafe: the write is stored, and is ' +
   'not fenced. Await every query, use Promise.allSettled() instead of Promise.all(), or start independent work in detached().';
 
+/** The units in which `strict` has refused something. */
 const refusedUnits = new WeakSet<UnitOfWork>();
 
 /** Call this before a query is sent in the transaction. */
@@ -35,7 +36,8 @@ export function checkQueryInside(unit: UnitOfWork, isWrite: boolean): void {
 /**
  * Call this before code that the transaction has started sends a query on another connection of the same client.
  *
- * @param bypass What to report if the running callback itself writes.
+ * @param bypass What to report if the callback or one of its parts writes.
+ * @param id The warning for that report.
  */
 export function checkQueryOutside(
   unit: UnitOfWork,
@@ -44,19 +46,36 @@ export function checkQueryOutside(
   id: WarningId = 'fencing-outside-write',
 ): void {
   if (!unit.sharesCaller) return;
-  const { state, hasWritten, failure, isOwner, isBatch } = unit;
+  const { state, hasWritten, failure, isBatch } = unit;
   if (isWrite && state !== 'committed') unit.assertInTime();
-  const handler = !isOwner && listLeases(unit.leases).some(isInsideReentrantCall) ? 'joined handler' : 'handler';
-  const sender = isOwner ? (unit.isInPart ? 'part' : 'owner') : handler;
+  const sender = identifySender(unit);
   const belongedInside = unit.target?.joinRepositories !== false || refusedUnits.has(unit);
-  const decision = decideQuery({ isWrite, sender, state, hasWritten, failure, belongedInside, isBatch });
-  const warn = (): void => unit.warn('fencing-write-after-rollback', AFTER_ROLLBACK);
-  if (decision === 'stale read') reportMistake(unit, 'fencing-handler-read', HANDLER_READ);
-  if (decision === 'bypass')
-    reportMistake(unit, isOwner ? id : 'fencing-handler-write', isOwner ? bypass : HANDLER_BYPASS);
-  if (decision === 'after rollback') reportMistake(unit, 'fencing-write-after-rollback', AFTER_ROLLBACK);
-  if (decision === 'warn') warn();
-  if (decision === 'warn after a rollback') unit.onRolledBack = warn;
+  switch (decideQuery({ isWrite, sender, state, hasWritten, failure, belongedInside, isBatch })) {
+    case 'allow':
+      break;
+    case 'report stale read':
+      reportMistake(unit, 'fencing-handler-read', HANDLER_READ);
+      break;
+    case 'report bypass':
+      if (sender === 'joined handler') reportMistake(unit, 'fencing-handler-write', HANDLER_BYPASS);
+      else reportMistake(unit, id, bypass);
+      break;
+    case 'report write after rollback':
+      reportMistake(unit, 'fencing-write-after-rollback', AFTER_ROLLBACK);
+      break;
+    case 'warn now':
+      unit.warn('fencing-write-after-rollback', AFTER_ROLLBACK);
+      break;
+    case 'warn if it rolls back':
+      unit.onRolledBack(() => unit.warn('fencing-write-after-rollback', AFTER_ROLLBACK));
+      break;
+  }
+}
+
+function identifySender(unit: UnitOfWork): QuerySender {
+  if (unit.isOwner) return unit.isInPart ? 'part' : 'owner';
+  const hasJoinedLease = listLeases(unit.leases).some(isInsideReentrantCall);
+  return hasJoinedLease ? 'joined handler' : 'handler';
 }
 
 /** @param problem The rest of a sentence whose subject is the method. */
@@ -77,6 +96,7 @@ export function refuseIfStrict(unit: UnitOfWork | undefined, id: WarningId, mess
   });
 }
 
+/** Whether the calling code holds an exclusive lock that it took after BEGIN. That of a cache's load does not count. */
 function holdsInnerLock({ leases }: UnitOfWork): boolean {
   for (let held = getLeaseScope(); held && held !== leases; held = held.outer) {
     const own = held.leases.find((lease) => lease.isLive && !lease.isReentrant && lease.mode === 'exclusive');
