@@ -79,9 +79,11 @@ export async function fencedTransaction<Tx, T>(
     void attempt.unit?.settle(false);
     attempt.tx = tx;
     attempt.unit = new UnitOfWork(lease, { client: client.client, table: options.table });
-    attempt.unit.queries = queries;
-    if ('query' in client) attempt.unit.keepAliveWith((sql) => client.query(tx, sql));
-    attempt.unit.aroundMethod = getHooks(client).aroundMethod?.bind(undefined, tx as object);
+    attempt.unit.connection.attach({
+      queries,
+      sendStatement: 'query' in client ? (sql) => client.query(tx, sql) : undefined,
+      aroundMethod: getHooks(client).aroundMethod?.bind(undefined, tx as object),
+    });
     return clientScopes.run(client.client, tx, () => work(tx), attempt.unit);
   };
   try {

@@ -134,8 +134,7 @@ export class NestedCall {
     const { outer } = this;
     const { body } = this.call;
     this.#hasStartedPart = true;
-    const runBody = (): unknown => body(held);
-    return outer.join('method', this.name, () => (outer.aroundMethod ? outer.aroundMethod(runBody) : runBody()));
+    return outer.join('method', this.name, () => outer.connection.runMethod(() => body(held)));
   }
 
   /** Runs under the lock of a call that has not joined. It is too late for that, so `join` counts as `begin` here. */

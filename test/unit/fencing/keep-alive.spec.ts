@@ -8,6 +8,12 @@ import { UnitOfWork } from '../../../lib/fencing/transaction/scope/unit-of-work.
 
 type Work = () => unknown;
 
+interface Connection {
+  /** The reply to a trivial query. */
+  readonly reply?: () => Promise<unknown>;
+  readonly queries?: PendingWork;
+}
+
 class Shop {
   @Locked('a', { transaction: true })
   async outer(work: Work): Promise<unknown> {
@@ -27,14 +33,15 @@ const inParallel = (...works: Work[]) => Promise.all(works.map((work) => shop.pa
 const repeat = (count: number, work: Work): Work[] => Array.from({ length: count }, () => work);
 
 /** Returns the outcome of the transaction, and the times of its trivial queries in tenths of a second. */
-async function run(work: Work, reply: () => Promise<unknown> = () => Promise.resolve()) {
+async function run(work: Work, { reply = () => Promise.resolve(), queries }: Connection = {}) {
   const start = performance.now();
   const pings: number[] = [];
   const call = shop.outer(() => {
-    UnitOfWork.current()!.keepAliveWith(() => {
+    const sendStatement = () => {
       pings.push(Math.round((performance.now() - start) / 100));
       return reply();
-    });
+    };
+    UnitOfWork.current()!.connection.attach({ sendStatement, queries });
     return work();
   });
   const outcome = call.then(
@@ -71,10 +78,7 @@ describe('a trivial query', () => {
       queries.end();
       await sleep(900);
     };
-    const result = await run(() => {
-      UnitOfWork.current()!.queries = queries;
-      return inParallel(...repeat(5, query));
-    });
+    const result = await run(() => inParallel(...repeat(5, query)), { queries });
     expect(result).toEqual({ outcome: 'committed', pings: [] });
   });
 
@@ -93,13 +97,13 @@ describe('a trivial query', () => {
 
   it('is not sent again after it has failed, and leaves the outcome to the commit', async () => {
     const refuse = () => Promise.reject(new Error('aborted'));
-    const result = await run(() => inParallel(...repeat(4, () => sleep(2_000))), refuse);
+    const result = await run(() => inParallel(...repeat(4, () => sleep(2_000))), { reply: refuse });
     expect(result).toEqual({ outcome: 'committed', pings: [20] });
   });
 
   it('holds up only one part, for a limited time, if the connection is occupied', async () => {
     const neverReply = () => new Promise(() => undefined);
-    const result = await run(() => inParallel(...repeat(4, () => sleep(2_000))), neverReply);
+    const result = await run(() => inParallel(...repeat(4, () => sleep(2_000))), { reply: neverReply });
     expect(result).toEqual({ outcome: 'committed', pings: [20] });
   });
 });

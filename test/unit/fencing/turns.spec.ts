@@ -98,7 +98,8 @@ describe('parts with the same parent', () => {
 
   it('do not overlap during a slow query, or soon after it', async () => {
     const query = async () => {
-      const queries = (UnitOfWork.current()!.queries = new PendingWork());
+      const queries = new PendingWork();
+      UnitOfWork.current()!.connection.attach({ queries });
       queries.start();
       await sleep(3 * HALF_LEASE_MS);
       queries.end();

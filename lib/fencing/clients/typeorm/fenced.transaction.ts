@@ -5,10 +5,12 @@ import type { Lease } from '../../../core/lease/lease.js';
 import type { LeaseSet } from '../../../core/lease/lease-set.js';
 import type { Claim } from '../../../core/recipes/claims/claim.js';
 import { unwrapDriverError } from '../../../sql-common/diagnosis.js';
+import type { SqlEngine } from '../../../sql-common/engine.js';
 import { toFenceError } from '../../check/fence.diagnosis.js';
 import { quoteFenceTable } from '../../check/fence.options.js';
 import type { Row } from '../../check/fence.upsert.js';
 import { describeMysqlFences } from '../../transaction/dialect/dialects.js';
+import type { ConnectionHooks } from '../../transaction/scope/unit-connection.js';
 import { UnitOfWork } from '../../transaction/scope/unit-of-work.js';
 import { toTransactionLease } from '../../transaction/to-transaction-lease.js';
 import { isClosedConnection, toLostError } from '../../transaction/transaction.errors.js';
@@ -114,10 +116,8 @@ export async function fencedTransaction<T>(
         return (await fences.hasCommitted((sql) => dataSource.query(sql))) === false;
       });
       monitor.unit = unit;
-      unit.queries = monitor.running;
-      if (engine !== 'sqlite') unit.keepAliveWith((sql) => sendDirectly(transaction, sql));
       if (joins) monitor.joined = new JoinedTransaction(dataSource, monitor, engine, options.isolation);
-      unit.listSavepoints = monitor.listSavepoints.bind(monitor);
+      unit.connection.attach(createConnectionHooks(transaction, engine));
       routeQueries(dataSource, monitor.runner, joins);
       if (postgres) postgres.sendsInTurn = joins;
       const runWork = (manager: EntityManager): Promise<T> => runInTransactionScope(dataSource, manager, work, unit);
@@ -133,12 +133,21 @@ export async function fencedTransaction<T>(
     if (progress.transaction) throw error;
     throw toFenceError(error, { engine, schema, table: options.table, typeorm: dataSource.options }, context);
   } finally {
-    const { joined, outcome } = progress.transaction?.monitor ?? {};
-    // A late task still needs its own savepoints, but must not keep the runner alive.
-    unit.listSavepoints = joined && listEntered.bind(undefined, joined.stack.id);
-    const callbacks = unit.settle(outcome === 'committed');
+    const callbacks = unit.settle(progress.transaction?.monitor.outcome === 'committed');
     if (callbacks) await callbacks;
   }
+}
+
+function createConnectionHooks(transaction: OpenTransaction, engine: SqlEngine): ConnectionHooks {
+  const { monitor } = transaction;
+  const hasIdleTimeout = engine !== 'sqlite';
+  return {
+    queries: monitor.running,
+    sendStatement: hasIdleTimeout ? (sql) => sendDirectly(transaction, sql) : undefined,
+    listSavepoints: () => monitor.listSavepoints(),
+    // A closure would share this function's variables, and so keep the runner alive.
+    listSavepointsAfterEnd: monitor.joined ? listEntered.bind(undefined, monitor.joined.stack.id) : undefined,
+  };
 }
 
 function createIdleError(lease: Lease | LeaseSet, cause: unknown): LockBackendError {

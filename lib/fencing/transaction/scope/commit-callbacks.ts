@@ -4,13 +4,18 @@ import { isUndone, type SavepointState } from './savepoint-state.js';
 
 /** The callbacks of `afterCommit()` in one attempt of a transaction. They must not reject. */
 export class CommitCallbacks {
-  /** Whether a locked method calls {@link run} after its release. Otherwise that follows COMMIT. */
-  isDeferred = false;
+  #isDeferred = false;
   #state: 'undecided' | 'committed' | 'running' | 'done' | 'discarded' = 'undecided';
+  /** Whether {@link run} has been called. */
   #isDue = false;
   #queue: { readonly callback: () => Promise<void>; readonly savepoints: readonly SavepointState[] }[] = [];
 
   constructor(private readonly context: InternalLease['context'] | undefined) {}
+
+  /** Makes the callbacks wait for {@link run}, which a locked method calls after its release. Otherwise they follow COMMIT. */
+  defer(): void {
+    this.#isDeferred = true;
+  }
 
   add(callback: () => Promise<void>, savepoints: readonly SavepointState[]): void {
     if (this.#state === 'discarded') return;
@@ -25,7 +30,7 @@ export class CommitCallbacks {
     this.#state = hasCommitted ? 'committed' : 'discarded';
     if (!hasCommitted) this.#queue = [];
     // The call of a revoked job can end during COMMIT.
-    return this.isDeferred && !this.#isDue ? undefined : this.run();
+    return this.#isDeferred && !this.#isDue ? undefined : this.run();
   }
 
   run(): Promise<void> | undefined {

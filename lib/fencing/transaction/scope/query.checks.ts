@@ -28,8 +28,8 @@ const refusedUnits = new WeakSet<UnitOfWork>();
 /** Call this before a query is sent in the transaction. */
 export function checkQueryInside(unit: UnitOfWork, isWrite: boolean): void {
   if (unit.isSettled) return;
-  unit.hasWritten ||= isWrite;
-  if (unit.hasWritten) recordLoadSource(unit);
+  if (isWrite) unit.connection.recordWrite();
+  if (unit.connection.hasWritten) recordLoadSource(unit);
   if (isWrite && holdsInnerLock(unit)) reportMistake(unit, 'fencing-inner-lock', INNER_LOCK);
 }
 
@@ -46,7 +46,8 @@ export function checkQueryOutside(
   id: WarningId = 'fencing-outside-write',
 ): void {
   if (!unit.sharesCaller) return;
-  const { state, hasWritten, failure, isBatch } = unit;
+  const { state, failure, isBatch } = unit;
+  const { hasWritten } = unit.connection;
   if (isWrite && state !== 'committed') unit.assertInTime();
   const sender = identifySender(unit);
   const belongedInside = unit.target?.joinRepositories !== false || refusedUnits.has(unit);

@@ -9,7 +9,7 @@ import { type Context, decline, DECLINED, ignoreErrors, type Rules, UNCHANGED } 
 export async function watchRead({ client, start }: Context): Promise<unknown> {
   const service = await start(defineService());
   return await service.outer(async () => {
-    const { queries } = UnitOfWork.current()!;
+    const { queries } = UnitOfWork.current()!.connection;
     let isSeen = false;
     if (queries) {
       const end = queries.end.bind(queries);
