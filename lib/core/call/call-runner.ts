@@ -1,3 +1,4 @@
+import { isServedSignal } from '../contract/batch-member.js';
 import type { Settings } from '../contract/options.js';
 import type { LockerContext } from '../lease/context.js';
 import { runWithLeases } from '../lease/current-lease.js';
@@ -45,7 +46,7 @@ export class CallRunner {
       }
     } catch (cause) {
       // Another call of the same method has run the items.
-      if (settings.batch && cause === settings.batch) {
+      if (isServedSignal(cause, settings.batch)) {
         call.onGranted([]);
         return undefined;
       }

@@ -15,3 +15,11 @@ export interface BatchMember {
   /** Called each time that the call enters a local queue. */
   onQueued(place: QueuePlace): void;
 }
+
+/**
+ * Whether a wait was rejected with the served signal, which is the call's own `BatchMember`. Another call has then run
+ * its items. A waiter can only be granted or rejected, and a third outcome would add a check to every plain lock.
+ */
+export function isServedSignal(cause: unknown, member: BatchMember | undefined): boolean {
+  return member !== undefined && cause === member;
+}

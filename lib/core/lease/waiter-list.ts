@@ -130,6 +130,7 @@ export class WaiterList<Granted> {
       resume: () => this.#resume(waiter),
       serve() {
         call.resume();
+        // This is the served signal, not an error. See `isServedSignal()`.
         waiter.reject(batch);
       },
     });

@@ -66,9 +66,8 @@ export class WaitingCall implements BatchMember, FifoEntry<WaitingCall> {
   /**
    * Ends a suspended call whose items the holder has run.
    *
-   * A waiter can only be granted or rejected, and this call must get no lease. The queue therefore rejects it with the
-   * served signal, which is this object itself. `CallRunner` recognises that, and resolves to `undefined` without
-   * running the callback. A third kind of outcome would add a check to every plain lock.
+   * This call must get no lease, so the queue rejects it with the served signal (see `isServedSignal()`). `CallRunner`
+   * recognises that, and resolves to `undefined` without running the callback.
    */
   serve(holderOutcome: PromiseSettledResult<unknown>): void {
     this.#holderOutcome = holderOutcome;
