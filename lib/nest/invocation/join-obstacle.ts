@@ -40,9 +40,9 @@ export function findJoinObstacle(outer: UnitOfWork, request: JoinRequest): strin
 /** Whether the transaction has fenced the key with the same lease that the call would reenter. */
 function hasFenced(outer: UnitOfWork, locker: Locker, storeKey: string): boolean {
   // The leases of a settled transaction are gone, or belong to others.
-  if (outer.isSettled) return outer.storeKeys.has(storeKey);
+  if (outer.isSettled) return outer.fenced.storeKeys.has(storeKey);
   const held = findJoinableLease(locker, storeKey);
-  const fenced = findByKey(outer.fenced, 'storeKey', storeKey);
+  const fenced = findByKey(outer.fenced.leases, 'storeKey', storeKey);
   if (!held || !fenced) return false;
   const isSameLocker = held.context === fenced.context;
   return isSameLocker && held.token === fenced.token;

@@ -14,6 +14,7 @@ import type { InternalLease } from '../../core/lease/internal-lease.js';
 import { refuseStep } from '../../core/lease/lost-holder.js';
 import type { Locker } from '../../core/locker.js';
 import { getProbe } from '../../core/locker-probe.js';
+import { assertNotInFailedBatch } from '../../fencing/transaction/scope/batch-rules.js';
 import type { TransactionTarget, UnitOfWork } from '../../fencing/transaction/scope/unit-of-work.js';
 import type { LeaseOrSet } from '../metadata/lock.rule.js';
 import type { LockCallback } from '../metadata/method.description.js';
@@ -91,7 +92,7 @@ export class NestedCall {
     if (!isSameClient) return { fit: 'other client', obstacle, belongsInside: false };
     if (obstacle !== undefined) return { fit: 'obstacle', obstacle, belongsInside: false };
     // All keys of the call are among those of the transaction, so equal numbers mean equal keys.
-    const isRetry = this.name === outer.method && new Set(storeKeys).size === outer.storeKeys.size;
+    const isRetry = this.name === outer.method && new Set(storeKeys).size === outer.fenced.storeKeys.size;
     return { fit: 'joinable', obstacle, belongsInside: !isRetry };
   }
 
@@ -148,7 +149,7 @@ export class NestedCall {
     // A task of a batch's run may begin a transaction only once that run has committed, because a failed run repeats.
     const needsOutcomeOfBatch = outer.isBatch && !outer.acceptsParts;
     if (decision === 'begin later' || needsOutcomeOfBatch) await outer.waitUntilSettled();
-    outer.assertNoFailedRun();
+    assertNotInFailedBatch(outer);
     // A timer that records the failure looks the same as the slow half of the work, so this is never refused.
     if (belongsInside && outer.failure !== 'none')
       outer.warn('fencing-call-after-rollback', `left a task running that called ${name} ${AFTER_ROLLBACK}`);
@@ -157,7 +158,6 @@ export class NestedCall {
 
   /** Returns a lost lease of the outer transaction, as long as that accepts parts. */
   #findLostLease(): InternalLease | undefined {
-    if (!this.outer.acceptsParts) return undefined;
-    return this.outer.fenced.find((lease) => lease.detectLoss?.()) as InternalLease | undefined;
+    return this.outer.acceptsParts ? this.outer.fenced.findLost() : undefined;
   }
 }

@@ -17,6 +17,7 @@ import { clientScopes } from '../../transaction/scope/current-transaction.js';
 import { checkInternals } from '../../transaction/client/internals.js';
 import { hasMethods, type Methods } from '../../transaction/client/transaction-client.js';
 import { isInherited, type TransactionOrigin } from '../../transaction/scope/transaction-scopes.js';
+import { assertNotInFailedBatch } from '../../transaction/scope/batch-rules.js';
 import { UnitOfWork } from '../../transaction/scope/unit-of-work.js';
 
 type Host = Methods<'withTransaction' | 'withoutTransaction' | 'isTransactionActive', unknown>;
@@ -65,7 +66,7 @@ export function separateTransactions(txHost: object): void {
     const outer = getActive();
     const savepointOf = args[0] === 'NESTED' && isVisible(outer) ? outer : undefined;
     const apply = (work: Work): unknown => {
-      UnitOfWork.current()?.assertNoFailedRun();
+      assertNotInFailedBatch(UnitOfWork.current());
       const tx = getActive();
       return tx === undefined || tx === outer ? work() : recordOrigin(tx, savepointOf, work);
     };
@@ -136,7 +137,7 @@ function holdsOwnLock({ leases, users }: Origin): boolean {
 function warnIfRolledBack(): void {
   const failed = clientScopes.find(({ hasFailed }) => hasFailed);
   failed?.unit?.assertInTime();
-  UnitOfWork.current()?.assertNoFailedRun();
+  assertNotInFailedBatch(UnitOfWork.current());
   if (!failed || failed.leases !== getLeaseScope() || failed.caller !== getCaller()) return;
   warnAtCallSite(
     'fencing-host-after-rollback',

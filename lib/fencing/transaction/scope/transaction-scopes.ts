@@ -87,7 +87,7 @@ export function isInherited({ leases, caller }: TransactionOrigin): boolean {
 /** Whether a new transaction under `lease` would be nested in this open one, or would wait for one of its fences. */
 export function encloses(scope: TransactionScope<unknown, unknown>, lease?: Lease | LeaseSet): boolean {
   const isFenced = ({ storeKey, token }: Lease): boolean =>
-    scope.unit?.fenced.some((other) => other.storeKey === storeKey && other.token === token) === true;
+    scope.unit?.fenced.leases.some((other) => other.storeKey === storeKey && other.token === token) === true;
   return !isInherited(scope) || (lease !== undefined && toLeaseArray(lease).some(isFenced));
 }
 
