@@ -47,7 +47,7 @@ export type CallDecision = 'join' | 'begin' | 'begin later' | 'refuse';
 export interface OuterTransaction {
   readonly acceptsParts: boolean;
   readonly failure: 'none' | 'recent' | 'old';
-  readonly hasJoinedMethod: boolean;
+  readonly parts: { readonly hasJoinedMethod: boolean };
   readonly isSettled: boolean;
 }
 
@@ -55,7 +55,7 @@ export function getOuterPhase(outer: OuterTransaction): OuterPhase {
   const hasFailed = outer.failure !== 'none';
   if (outer.acceptsParts) return hasFailed ? 'failing' : 'running';
   const isRollingBack = hasFailed && !outer.isSettled;
-  return isRollingBack && outer.hasJoinedMethod ? 'undoing joined methods' : 'closed';
+  return isRollingBack && outer.parts.hasJoinedMethod ? 'undoing joined methods' : 'closed';
 }
 
 export function decideCall({ fit, phase, outlived }: CallFacts): CallDecision {

@@ -15,6 +15,7 @@ import { refuseStep } from '../../core/lease/lost-holder.js';
 import type { Locker } from '../../core/locker.js';
 import { getProbe } from '../../core/locker-probe.js';
 import { assertNotInFailedBatch } from '../../fencing/transaction/scope/batch-rules.js';
+import type { Turn } from '../../fencing/transaction/scope/turns.js';
 import type { TransactionTarget, UnitOfWork } from '../../fencing/transaction/scope/unit-of-work.js';
 import type { LeaseOrSet } from '../metadata/lock.rule.js';
 import type { LockCallback } from '../metadata/method.description.js';
@@ -69,7 +70,7 @@ export class NestedCall {
     const { locker, keys, settings } = this.call;
     let comparison: Comparison;
     // The outer transaction must not end before the decision, nor between that and the join.
-    outer.pending.start();
+    outer.parts.pending.start();
     try {
       const target = await this.own.getTarget();
       const isSameClient = outer.target?.client === target.client;
@@ -80,7 +81,7 @@ export class NestedCall {
       comparison = this.#compare(isSameClient, target, storeKeys);
       if (this.#decide(comparison.fit) === 'join') return await this.#join(storeKeys);
     } finally {
-      outer.pending.end();
+      outer.parts.pending.end();
     }
     return await locker.run(keys, settings, (held) => this.#beginOrRefuse(comparison, held));
   }
@@ -109,7 +110,7 @@ export class NestedCall {
   /** Whether the outer callback has ended, and its transaction waits only for operations that the caller is not in. */
   #hasOutlivedCallback(): boolean {
     const { outer } = this;
-    return outer.state === 'draining' && !outer.hasJoinedMethod && !outer.isInPart;
+    return outer.state === 'draining' && !outer.parts.hasJoinedMethod && !outer.isInPart;
   }
 
   /** Runs the method as a part of the outer transaction. It waits for its turn, and then reenters its lock. */
@@ -117,10 +118,11 @@ export class NestedCall {
     const { outer } = this;
     const { locker, keys, settings } = this.call;
     outer.assertIntact();
-    outer.hasJoinedMethod = true;
+    outer.parts.recordJoinedMethod();
     const runLocked = () => locker.run(keys, { ...settings, onBusy: 'throw' }, (held) => this.#runAsPart(held));
+    const wait = (turn: Turn) => waitForTurn(turn, settings, getProbe(locker).context);
     try {
-      return await outer.inTurn(runLocked, storeKeys, (turn) => waitForTurn(turn, settings, getProbe(locker).context));
+      return await outer.parts.inTurn(runLocked, storeKeys, wait);
     } catch (error) {
       if (this.#hasStartedPart) throw error;
       // The call did not get its turn or its lock.
@@ -135,7 +137,7 @@ export class NestedCall {
     const { outer } = this;
     const { body } = this.call;
     this.#hasStartedPart = true;
-    return outer.join('method', this.name, () => outer.connection.runMethod(() => body(held)));
+    return outer.parts.join('method', this.name, () => outer.connection.runMethod(() => body(held)));
   }
 
   /** Runs under the lock of a call that has not joined. It is too late for that, so `join` counts as `begin` here. */

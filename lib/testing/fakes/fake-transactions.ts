@@ -19,7 +19,7 @@ export class FakeTransactionRunner implements TransactionRunner {
       );
     }
     const unit = new UnitOfWork(held, { client: dataSource });
-    return await unit.complete(async () => {
+    return await unit.settleAfter(async () => {
       const result = await fakeScopes.run(dataSource, undefined, callback, unit);
       // A real transaction checks the lease before it commits.
       held.assertHeld();

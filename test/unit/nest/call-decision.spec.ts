@@ -7,16 +7,21 @@ import {
   type OuterTransaction,
 } from '../../../lib/nest/invocation/call-decision.js';
 
-const OUTER: OuterTransaction = { acceptsParts: true, failure: 'none', hasJoinedMethod: false, isSettled: false };
+const OUTER: OuterTransaction = {
+  acceptsParts: true,
+  failure: 'none',
+  parts: { hasJoinedMethod: false },
+  isSettled: false,
+};
 
 it.each<[Partial<OuterTransaction>, OuterPhase]>([
   [{}, 'running'],
   [{ failure: 'recent' }, 'failing'],
   [{ acceptsParts: false }, 'closed'],
-  [{ acceptsParts: false, hasJoinedMethod: true }, 'closed'],
+  [{ acceptsParts: false, parts: { hasJoinedMethod: true } }, 'closed'],
   [{ acceptsParts: false, failure: 'recent' }, 'closed'],
-  [{ acceptsParts: false, failure: 'recent', hasJoinedMethod: true }, 'undoing joined methods'],
-  [{ acceptsParts: false, failure: 'recent', hasJoinedMethod: true, isSettled: true }, 'closed'],
+  [{ acceptsParts: false, failure: 'recent', parts: { hasJoinedMethod: true } }, 'undoing joined methods'],
+  [{ acceptsParts: false, failure: 'recent', parts: { hasJoinedMethod: true }, isSettled: true }, 'closed'],
 ])('an outer transaction with %j is %s', (outer, expected) => {
   expect(getOuterPhase({ ...OUTER, ...outer })).toBe(expected);
 });

@@ -114,21 +114,22 @@ function checkConnection(connection: Connection, isPool: (client: object) => boo
 
 /** Stands in for a connection of the pool. Its BEGIN and COMMIT are not sent, but enclose a part of the unit. */
 function lendConnection({ tx, unit }: FencedScope<Connection>): Connection {
-  const { parent } = unit;
+  const { parent } = unit.parts.context;
   let endPart: (() => void) | undefined;
   const begin = (): Promise<void> =>
     new Promise((onBegun, onRefused) => {
       const part = (): Promise<void> => {
         // It cannot wait for a turn, because it may as well be nested in the other one.
-        if (parent.openBegins++ > 0 || parent.turns?.isIdle === false) unit.warn('fencing-overlapping-parts', OVERLAP);
+        if (parent.hasRunningChild) unit.warn('fencing-overlapping-parts', OVERLAP);
+        parent.onBeginOpened();
         onBegun();
         return new Promise((resolve) => (endPart = resolve));
       };
-      unit.join('transaction', NESTED, part).catch(onRefused);
+      unit.parts.join('transaction', NESTED, part).catch(onRefused);
     });
   const end = (commits: boolean): void => {
     if (endPart && !commits) unit.fail(new LockUsageError(ROLLED_BACK));
-    if (endPart) parent.openBegins--;
+    if (endPart) parent.onBeginClosed();
     endPart?.();
     endPart = undefined;
   };

@@ -44,7 +44,7 @@ export async function runTransaction(
   // A timer must not keep the units of earlier calls alive.
   const enclosing = nestedCalls.getStore()?.filter((outer) => !outer.unit.isSettled) ?? [];
   const runInCall = (): Promise<unknown> => nestedCalls.run([...enclosing, call], runPart);
-  return await unit.inTurn(() => unit.join('transaction', NESTED, runInCall));
+  return await unit.parts.inTurn(() => unit.parts.join('transaction', NESTED, runInCall));
 }
 
 /**

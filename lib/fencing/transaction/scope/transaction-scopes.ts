@@ -121,7 +121,7 @@ export class TransactionScopes<Client, Tx> {
     // Under fake locks, the method's own unit decides about the callbacks.
     if (UnitOfWork.current()?.acceptsParts) return this.run(client, tx, work);
     const unit = new UnitOfWork();
-    return unit.complete(() => this.run(client, tx, () => unit.run(work)));
+    return unit.settleAfter(() => this.run(client, tx, () => unit.run(work)));
   }
 
   /** Returns the innermost matching scope, even if it has ended. */

@@ -88,7 +88,7 @@ function watchSaves(prototype: object): void {
       const save = (): unknown => proceed(...args);
       if (!unit?.acceptsParts || !(runner ?? findJoined(getDataSource(manager)))) return save();
       const run = runner && JoinedRunner.is(runner) ? () => JoinedRunner.runSave(runner, save) : save;
-      return unit.join('operation', `${name}()`, run);
+      return unit.parts.join('operation', `${name}()`, run);
     });
   }
 }

@@ -1,0 +1,109 @@
+/*
+ * Which parts of a transaction enclose the calling code. Parts nest, and a task that a part has not awaited still has it
+ * in its async context after its end. Most lookups therefore skip the parts that have ended.
+ */
+
+import { ContextSlot } from '../../../core/async-context/context-slot.js';
+import type { LeaseScope } from '../../../core/lease/current-lease.js';
+import type { Turns } from './turns.js';
+
+/** A locked method that has begun or joined a transaction, and the leases under which it runs. */
+export interface MethodInTransaction {
+  readonly method: string | undefined;
+  readonly leases: LeaseScope | undefined;
+}
+
+/** The transaction's callback, a joined method or a nested transaction, as the parent of the parts that it starts. */
+export class Parent {
+  #turns: Turns | undefined;
+  #openBegins = 0;
+
+  /** Whether one of its parts is running. */
+  get hasRunningChild(): boolean {
+    return this.#openBegins > 0 || this.#turns?.isIdle === false;
+  }
+
+  /** Returns the order of its parts. Most parents have none, so that is created on first use. */
+  getTurns(create: () => Turns): Turns {
+    this.#turns ??= create();
+    return this.#turns;
+  }
+
+  /** Counts a nested transaction that was begun with BEGIN on a joined pool. Such a part takes no turn. */
+  onBeginOpened(): void {
+    this.#openBegins++;
+  }
+
+  onBeginClosed(): void {
+    this.#openBegins--;
+  }
+}
+
+export class Part {
+  #isRunning = true;
+
+  /**
+   * @param context Identifies the part's transaction.
+   * @param asParent An operation has none, because the calls of its ORM subscribers belong to its caller.
+   * @param call Set for a locked method.
+   */
+  constructor(
+    readonly context: object,
+    readonly asParent: Parent | undefined,
+    readonly call: MethodInTransaction | undefined,
+  ) {}
+
+  get isRunning(): boolean {
+    return this.#isRunning;
+  }
+
+  end(): void {
+    this.#isRunning = false;
+  }
+}
+
+const NO_PARTS: readonly Part[] = [];
+
+/** The enclosing parts of all transactions, innermost last. */
+const enclosingParts = new ContextSlot<readonly Part[]>();
+
+function listEnclosing(): readonly Part[] {
+  return enclosingParts.getStore() ?? NO_PARTS;
+}
+
+/** Answers these questions for one transaction. */
+export class PartContext {
+  /** Stands for the transaction's callback. */
+  readonly #root = new Parent();
+
+  /** The number of parts around the calling code, including those of other transactions. */
+  get depth(): number {
+    return listEnclosing().length;
+  }
+
+  /** Whether the calling code is inside a running part. */
+  get isInPart(): boolean {
+    return listEnclosing().some((part) => this.#isOwnAndRunning(part));
+  }
+
+  /** The parent of the parts that the calling code starts. */
+  get parent(): Parent {
+    const innermost = listEnclosing().findLast((part) => this.#isOwnAndRunning(part) && part.asParent !== undefined);
+    return innermost?.asParent ?? this.#root;
+  }
+
+  /** The innermost joined method around the calling code, even if it has ended. */
+  get joinedMethod(): MethodInTransaction | undefined {
+    return listEnclosing().findLast((part) => part.context === this && part.call !== undefined)?.call;
+  }
+
+  /** Runs `work` inside `part`. It drops the parts that have ended, so that a chain of timers does not collect them. */
+  enter<T>(part: Part, work: () => T): T {
+    const running = listEnclosing().filter(({ isRunning }) => isRunning);
+    return enclosingParts.run([...running, part], work);
+  }
+
+  #isOwnAndRunning(part: Part): boolean {
+    return part.context === this && part.isRunning;
+  }
+}

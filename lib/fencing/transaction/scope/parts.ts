@@ -1,0 +1,200 @@
+/*
+ * Runs the parts of one transaction. A part is work with several queries that has joined the transaction:
+ *
+ * - a `method`: a locked method with `transaction`, called from inside it;
+ * - a `transaction`: a nested transaction of the database client;
+ * - an `operation`: a call of an ORM, such as TypeORM's `save()`.
+ *
+ * COMMIT and ROLLBACK wait for the parts, whose remaining queries would otherwise run on the pool. A part that fails has
+ * left half its writes in the transaction, so it prevents the commit.
+ *
+ * {@link Parts.join} runs a part. A caller wraps that in {@link Parts.inTurn} if the part must not overlap with others.
+ */
+
+import { LockUsageError } from '../../../core/contract/errors.js';
+import { getLeaseScope } from '../../../core/lease/current-lease.js';
+import type { Clock } from '../../../core/time/clock.js';
+import { withTimeout } from '../../../core/time/watchdog.js';
+import { PendingWork } from '../../../core/util/pending-work.js';
+import { createLatePartError } from '../transaction.errors.js';
+import type { Failures } from './failures.js';
+import type { FencedLeases } from './fenced-leases.js';
+import type { LifeCycle } from './life-cycle.js';
+import { Parent, Part, PartContext } from './part-context.js';
+import { isUndone, type SavepointState } from './savepoint-state.js';
+import { StallPolicy } from './stall-policy.js';
+import { type Turn, Turns } from './turns.js';
+import type { UnitConnection } from './unit-connection.js';
+
+type PartKind = 'method' | 'transaction' | 'operation';
+
+/** What the parts need of their unit of work. */
+interface Transaction {
+  /** The locked method that has begun it, for error messages. */
+  readonly method: string | undefined;
+  readonly leaseLengthMs: number;
+  readonly lockerClock: Clock;
+  readonly lifeCycle: LifeCycle;
+  readonly failures: Failures;
+  readonly connection: UnitConnection;
+  readonly fenced: FencedLeases;
+  /** Called when a stall has made two parts run at the same time. */
+  readonly onOverlap: () => void;
+}
+
+const waitUntilStarted = (turn: Turn): Promise<void> => turn.started;
+
+export class Parts {
+  /** What the transaction waits for: the running parts, and the calls that may become one. */
+  readonly pending = new PendingWork();
+  /** Tells which parts enclose the calling code. */
+  readonly context = new PartContext();
+  readonly #stall: StallPolicy;
+  #hasJoinedMethod = false;
+
+  constructor(private readonly transaction: Transaction) {
+    this.#stall = new StallPolicy(transaction.leaseLengthMs, transaction.connection);
+  }
+
+  get hasJoinedMethod(): boolean {
+    return this.#hasJoinedMethod;
+  }
+
+  /** Call this as soon as a method is going to join, before it waits for its turn. */
+  recordJoinedMethod(): void {
+    this.#hasJoinedMethod = true;
+  }
+
+  /**
+   * Runs `work`, which calls {@link join}, after the earlier parts of the same parent.
+   *
+   * @param keys The full keys of a method.
+   * @param wait Waits for the turn. It may cancel the turn, for example after a timeout.
+   */
+  async inTurn<T>(work: () => Promise<T>, keys?: readonly string[], wait = waitUntilStarted): Promise<T> {
+    const { lifeCycle, failures, connection } = this.transaction;
+    const turns = this.context.parent.getTurns(() => this.#createTurns());
+    const hasToWait = !turns.isIdle;
+    const turn = turns.enqueue(keys);
+    this.pending.start();
+    try {
+      await wait(turn);
+      failures.assertNoneAffects(connection.listSavepoints());
+      this.#assertAccepted();
+      this.#stall.recordProgress();
+      if (hasToWait && this.#needsPing()) await connection.ping();
+      return await work();
+    } finally {
+      if (!lifeCycle.isSettled) this.#stall.recordProgress();
+      turn.end();
+      this.pending.end();
+    }
+  }
+
+  /**
+   * Runs `work` as a part of the transaction.
+   *
+   * @param name Describes the part in error messages.
+   * @throws LockUsageError if the transaction has failed or stopped waiting, before the part starts or when it ends
+   */
+  async join<T>(kind: PartKind, name: string, work: () => T): Promise<Awaited<T>> {
+    const { failures, connection } = this.transaction;
+    const savepointsAtStart = connection.listSavepoints();
+    // The transaction may have failed, or stopped waiting, while the part was queued.
+    if (kind !== 'operation') failures.assertNoneAffects(savepointsAtStart);
+    this.#assertAccepted();
+    const part = this.#createPart(kind, name);
+    this.pending.start();
+    try {
+      const result = await this.context.enter(part, work);
+      this.#assertMaySucceed(kind, name, savepointsAtStart);
+      return result;
+    } catch (cause) {
+      this.#recordFailure(kind, name, cause, savepointsAtStart);
+      throw cause;
+    } finally {
+      part.end();
+      this.pending.end();
+    }
+  }
+
+  /**
+   * Call this when the callback has ended. It waits until nothing is pending, and then accepts no more parts. If that
+   * takes longer than a lease length, the transaction fails.
+   */
+  async drain(): Promise<void> {
+    const { leaseLengthMs, lifeCycle, failures } = this.transaction;
+    lifeCycle.startDraining();
+    const deadline = performance.now() + leaseLengthMs;
+    let remainingMs = leaseLengthMs;
+    // The end of one part may start another.
+    while (remainingMs > 0 && !this.pending.isIdle) {
+      await withTimeout(this.pending.waitUntilIdle(), remainingMs, { keepAlive: true });
+      remainingMs = deadline - performance.now();
+    }
+    if (!this.pending.isIdle) failures.add(this.createLateError());
+    // No `await` may precede this, or another part could start after the last check.
+    lifeCycle.startEnding();
+  }
+
+  /** The end of the transaction is its last progress. Each part that still waits is refused when it gets its turn. */
+  onSettled(): void {
+    this.#stall.recordProgress();
+  }
+
+  /** Returns the error for a part that the transaction has stopped waiting for. */
+  createLateError(): LockUsageError {
+    return createLatePartError(this.transaction.method, this.transaction.leaseLengthMs);
+  }
+
+  #createTurns(): Turns {
+    const { depth } = this.context;
+    return new Turns(this.transaction.lockerClock, {
+      getRemainingMs: () => this.#stall.getRemainingMs(depth),
+      onOverlap: this.transaction.onOverlap,
+    });
+  }
+
+  /** After a lost lease, the server must end the transaction as idle, because the next holder waits for its fences. */
+  #needsPing(): boolean {
+    const { connection, fenced } = this.transaction;
+    return connection.isPingDue && !fenced.findLost();
+  }
+
+  #createPart(kind: PartKind, name: string): Part {
+    const asParent = kind === 'operation' ? undefined : new Parent();
+    const call = kind === 'method' ? { method: name, leases: getLeaseScope() } : undefined;
+    return new Part(this.context, asParent, call);
+  }
+
+  #assertAccepted(): void {
+    if (!this.transaction.lifeCycle.acceptsParts) throw this.createLateError();
+  }
+
+  /** A part must not report success if its writes are lost. Its caller would go on, and store the rest of its work. */
+  #assertMaySucceed(kind: PartKind, name: string, savepointsAtStart: readonly SavepointState[]): void {
+    // The method's earlier writes are undone, and its later ones would commit.
+    if (kind === 'method' && isUndone(savepointsAtStart))
+      throw new LockUsageError(
+        `A nested transaction rolled back while ${name} was still running. Await that call first.`,
+      );
+    this.#assertAccepted();
+    // The next queries of such a caller run on the pool, so this is the last chance to stop it.
+    if (this.#hasCallerOutlivedCallback()) this.transaction.failures.assertNone();
+  }
+
+  #recordFailure(kind: PartKind, name: string, cause: unknown, savepointsAtStart: readonly SavepointState[]): void {
+    const { lifeCycle, failures, connection } = this.transaction;
+    // The application may handle the error of an operation, like that of a query, as long as its code is there to do so.
+    const isCallerInTransaction = lifeCycle.state === 'open' || this.context.isInPart;
+    if (kind === 'operation' && isCallerInTransaction) return;
+    // Only a savepoint that has enclosed the part from its start to its end can undo it.
+    const enclosing = connection.listSavepoints().filter((savepoint) => savepointsAtStart.includes(savepoint));
+    failures.addThrown(name, cause, enclosing);
+  }
+
+  /** Whether the calling code is a task that neither the callback nor a running part encloses any longer. */
+  #hasCallerOutlivedCallback(): boolean {
+    return this.transaction.lifeCycle.state === 'draining' && !this.context.isInPart;
+  }
+}
