@@ -118,7 +118,7 @@ export const DESCRIPTIONS = {
   ],
   'job-given-up': [
     'The job … was given up for this tick',
-    'In three attempts, the process died or lost the lock. The tick is not run again. Check whether the job crashes the process, or blocks the event loop for longer than its `lease`. Then [run it now](../guides/cron-jobs.md#run-a-job-now).',
+    'In three attempts, the process died or lost the lock. The tick is not run again. Check whether the job crashes the process, or blocks the event loop for longer than its `lease`. Then [run it now](jobs.md#run-a-job-now).',
   ],
   'key-route-style': [
     'Key template … has :id, which is literal text',
@@ -134,7 +134,7 @@ export const DESCRIPTIONS = {
   ],
   'key-spelling': [
     '… is a UUID with upper-case letters, or … is declared as a number',
-    'Two spellings of one ID lock different keys, but find the same row. [Convert the ID first](keys.md#one-spelling-for-each-id).',
+    'Two spellings of one ID lock different keys, but find the same row. [Convert the ID first](../guides/lock-a-method.md#one-spelling-for-each-id).',
   ],
   'key-escaped-and-unescaped': [
     'This process has locked both … and …',
@@ -350,7 +350,7 @@ export const DESCRIPTIONS = {
   ],
   'store-unavailable': [
     '… cannot use its lock backend and will keep retrying',
-    "A leader election or a scheduled job is paused in this process. It retries every second, and warns once per outage. After ten such warnings in a minute, the rest are counted. The message ends with the backend's error. See [The backend is down](../guides/troubleshooting.md#the-backend-is-down).",
+    "A leader election or a scheduled job is paused in this process. It retries every second, and warns once per outage. After ten such warnings in a minute, the rest are counted. The message ends with the backend's error. See [The backend is down](../operations/runbook.md#the-backend-is-down).",
   ],
   'store-watch-failed': [
     'The lock backend … could not watch a key',

@@ -3,7 +3,7 @@ import type { Type } from '@nestjs/common';
 import { LockService } from 'nestjs-locked';
 import { serve } from '../../integration/nest/support.js';
 import { readCodeBlocks } from '../../support/manual.js';
-import { importCode, replacePart } from './import-code.js';
+import { importCode, replacePassage } from './import-example.js';
 
 const [controller = ''] = await readCodeBlocks('docs/guides/busy-lost-unavailable.md', 'Busy, lost and unavailable');
 
@@ -29,7 +29,7 @@ it('answers 409 with Retry-After while the lock is busy, and runs the method aft
 });
 
 it('interrupts the work after maxHold, and answers 500', async () => {
-  await using app = await start(replacePart(controller, "'30s'", "'50ms'"));
+  await using app = await start(replacePassage(controller, "'30s'", "'50ms'"));
   const lost = await app.post();
   // The timer throws its own AbortError, so the response has no code.
   expect([lost.status, await lost.json()]).toEqual([500, { statusCode: 500, message: 'Internal server error' }]);

@@ -6,7 +6,7 @@ import { SchedulerRegistry } from '@nestjs/schedule';
 import { until } from '../../integration/nest/support.js';
 import { readCodeBlocks } from '../../support/manual.js';
 import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
-import { importCode, replacePart } from './import-code.js';
+import { importCode, replacePassage } from './import-example.js';
 
 interface Example {
   readonly AppModule: Type;
@@ -18,9 +18,9 @@ const [application = ''] = await readCodeBlocks(PAGE, 'Cron jobs');
 const [plainLock = ''] = await readCodeBlocks(PAGE, 'A plain lock is not enough');
 const [earlyReturn = '', noSchedules = ''] = await readCodeBlocks(PAGE, 'Keep an instance out of the jobs');
 
-const everySecond = replacePart(application, '0 3 * * *', '* * * * * *');
-const schedulesOff = replacePart(noSchedules, ';', ',');
-const withJob = (method: string): string => replacePart(application, /^ {2}@Cron.*?^ {2}\}$/ms, method);
+const everySecond = replacePassage(application, '0 3 * * *', '* * * * * *');
+const schedulesOff = replacePassage(noSchedules, ';', ',');
+const withJob = (method: string): string => replacePassage(application, /^ {2}@Cron.*?^ {2}\}$/ms, method);
 
 const log = jest.spyOn(console, 'log').mockReturnValue(undefined);
 const getLines = (): string[] => log.mock.calls.map(([line]) => String(line));
@@ -69,13 +69,17 @@ it('does not let a worker run a tick from which another instance has returned ea
   /** The job also logs each tick that it gets, and its schedule is due every second. */
   function withRole(role: string): string {
     const check = `console.log('${role} ' + currentTick().getTime()); if ('${role}'`;
-    return replacePart(withJob(replacePart(earlyReturn, "if (process.env['ROLE']", check)), '0 3 * * *', '* * * * * *');
+    return replacePassage(
+      withJob(replacePassage(earlyReturn, "if (process.env['ROLE']", check)),
+      '0 3 * * *',
+      '* * * * * *',
+    );
   }
   const getTicks = (role: string): string[] =>
     getLines().flatMap((line) => (line.startsWith(role) ? [line.slice(role.length)] : []));
 
   // The test calls the worker's job in place of its timer, so that the other instance gets a tick first.
-  const worker = await start(replacePart(withRole('worker'), 'ScheduleModule.forRoot(),', schedulesOff));
+  const worker = await start(replacePassage(withRole('worker'), 'ScheduleModule.forRoot(),', schedulesOff));
   const web = await start(withRole('web'));
   await until(() => getTicks('web').length > 0);
   await worker.service.settle();
@@ -92,9 +96,9 @@ it.each([
   ['without ScheduleModule', ''],
   ['whose schedules are turned off', schedulesOff],
 ])('runs no tick on an instance %s', async (_, scheduleModule) => {
-  const idle = replacePart(everySecond, 'ScheduleModule.forRoot(),', scheduleModule);
+  const idle = replacePassage(everySecond, 'ScheduleModule.forRoot(),', scheduleModule);
   // In its own namespace, no other instance can take a tick from it.
-  await start(replacePart(replacePart(idle, 'shop-production', 'idle'), 'Settling', 'Unexpected'));
+  await start(replacePassage(replacePassage(idle, 'shop-production', 'idle'), 'Settling', 'Unexpected'));
   await start(everySecond);
   await until(() => getLines().length >= 2);
   expect(getLines().filter((line) => !line.startsWith('Settling'))).toEqual([]);

@@ -7,7 +7,7 @@ import { allowWarnings } from '../../support/allow-warnings.js';
 import { readCodeBlocks } from '../../support/manual.js';
 import { AuditEntry, Backorder, type ShopService, User } from './contexts/database-writes.js';
 import { DATABASE_WRITES, DatabaseShop } from './database-shop.js';
-import { replacePassage } from './example-project.js';
+import { replacePassage } from './import-example.js';
 
 /** What the examples of the checklist use without an import. */
 const IMPORTS = `

@@ -14,7 +14,7 @@ import ts from 'typescript';
 import { until } from '../../integration/nest/support.js';
 import { readCodeBlocks } from '../../support/manual.js';
 import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
-import { importCode, replacePart } from './import-code.js';
+import { importCode, replacePassage } from './import-example.js';
 
 const PAGE = 'docs/guides/environments.md';
 const [application = ''] = await readCodeBlocks(PAGE, 'Environments and microservices');
@@ -22,7 +22,7 @@ const [billing = ''] = await readCodeBlocks(PAGE, 'Namespaces');
 const [controller = ''] = await readCodeBlocks(PAGE, 'Lock a message handler');
 const [filter = ''] = await readCodeBlocks(PAGE, 'Pass lock errors through a gateway');
 const [method = ''] = await readCodeBlocks(PAGE, 'Values from `.env` in a decorator');
-const shipping = replacePart(billing, 'billing-', 'shipping-');
+const shipping = replacePassage(billing, 'billing-', 'shipping-');
 
 const QUIET = { logger: false, abortOnError: false } as const;
 const log = jest.spyOn(console, 'log').mockReturnValue(undefined);
@@ -136,8 +136,8 @@ describe('namespaces', () => {
   });
 
   it('makes the second service skip the event if both have the same default namespace', async () => {
-    await startService(replacePart(billing, 'billing-', 'common-'));
-    await startService(replacePart(billing, 'billing-', 'common-'));
+    await startService(replacePassage(billing, 'billing-', 'common-'));
+    await startService(replacePassage(billing, 'billing-', 'common-'));
     await publishPaid();
     expect(log).toHaveBeenCalledTimes(1);
   });
@@ -154,7 +154,7 @@ describe('namespaces', () => {
   it('neither excludes the old processes nor remembers their finished work after a change', async () => {
     const old = await startService(billing);
     await publishPaid();
-    const renamed = await startService(replacePart(billing, 'billing-', 'invoices-'));
+    const renamed = await startService(replacePassage(billing, 'billing-', 'invoices-'));
     await publishPaid();
     expect(log).toHaveBeenCalledTimes(2);
     await holdOrder(old);
@@ -244,7 +244,7 @@ describe('a value from .env in a decorator', () => {
   }
 
   it('leaves maxHold unset if only ConfigModule reads the file', async () => {
-    expect(await runInProcess(replacePart(method, 'Number(process', '(process'), [])).toBe('finished');
+    expect(await runInProcess(replacePassage(method, 'Number(process', '(process'), [])).toBe('finished');
   });
 
   it('fails the startup instead if it is converted', async () => {

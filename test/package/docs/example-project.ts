@@ -37,13 +37,3 @@ export class ExampleProject {
     return rm(this.folder, { recursive: true });
   }
 }
-
-/**
- * Returns an example with one passage replaced, for a variant that its page only describes.
- * @throws Error if the example lacks the passage
- */
-export function replacePassage(code: string, passage: string | RegExp, replacement: string): string {
-  const changed = code.replace(passage, replacement);
-  if (changed === code) throw new Error(`The example does not contain ${String(passage)}.`);
-  return changed;
-}

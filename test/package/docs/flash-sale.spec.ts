@@ -8,7 +8,7 @@ import { allowWarnings } from '../../support/allow-warnings.js';
 import { readCodeBlocks } from '../../support/manual.js';
 import { Buyer, type NewSale, Sale } from './contexts/flash-sale.js';
 import { DatabaseShop } from './database-shop.js';
-import { replacePassage } from './example-project.js';
+import { replacePassage } from './import-example.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 
 const PAGE = 'docs/guides/flash-sale.md';

@@ -12,3 +12,18 @@ export async function importExample<Exports>(files: Readonly<Record<string, stri
     await rm(folder, { recursive: true });
   }
 }
+
+/** Like {@link importExample}, for an example with one file. */
+export function importCode<Exports>(code: string): Promise<Exports> {
+  return importExample({ 'example.ts': code });
+}
+
+/**
+ * Returns an example with one passage replaced, for a variant that its page only describes.
+ * @throws Error if the example lacks the passage
+ */
+export function replacePassage(code: string, passage: string | RegExp, replacement: string): string {
+  const changed = code.replace(passage, replacement);
+  if (changed === code) throw new Error(`The example does not contain ${String(passage)}.`);
+  return changed;
+}

@@ -91,15 +91,15 @@ export function describeSiteInBrowser(folder: string, base: string): void {
       let page: Page;
       beforeAll(async () => void (page = await newPage(1280, false)));
 
-      it.each(['index.html', ...['docs/guides', 'docs/backends'].flatMap(listPages)])(
-        'no code block or table of %s scrolls sideways',
-        async (path) => {
-          await page.goto(path);
-          // Headless Chromium hides the scrollbar, which takes 15 px in a desktop browser.
-          await page.evaluate('document.body.style.paddingRight = "15px"');
-          expect(await findOverflows(page, 'html, pre, table')).toEqual([]);
-        },
-      );
+      it.each([
+        'index.html',
+        ...['docs/guides', 'docs/integrations', 'docs/recipes', 'docs/operations', 'docs/backends'].flatMap(listPages),
+      ])('no code block or table of %s scrolls sideways', async (path) => {
+        await page.goto(path);
+        // Headless Chromium hides the scrollbar, which takes 15 px in a desktop browser.
+        await page.evaluate('document.body.style.paddingRight = "15px"');
+        expect(await findOverflows(page, 'html, pre, table')).toEqual([]);
+      });
 
       it('the sidebar lists every page of the API reference', async () => {
         await page.goto('docs/api/nestjs-locked.html');

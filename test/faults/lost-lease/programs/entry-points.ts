@@ -1,4 +1,4 @@
-// The shapes of decorators.md and message-consumers.md, whose calls arrive over the network.
+// The shapes of lock-a-method.md, decorators.md and message-consumers.md, whose calls arrive over the network.
 import type { AddressInfo, Server } from 'node:net';
 import { Controller, type INestApplication, Inject, Injectable, Param, Post } from '@nestjs/common';
 import { HttpAdapterHost } from '@nestjs/core';

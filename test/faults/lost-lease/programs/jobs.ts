@@ -1,4 +1,4 @@
-// The shapes of jobs.md, one-time-tasks.md and leaders.md.
+// The shapes of cron-jobs.md, one-time-tasks.md and leader-election.md.
 import { Injectable, type Type } from '@nestjs/common';
 import { Cron, ScheduleModule } from '@nestjs/schedule';
 import { Locked } from 'nestjs-locked';
