@@ -4,6 +4,7 @@ import { NestFactory } from '@nestjs/core';
 import { type MicroserviceOptions, Transport } from '@nestjs/microservices';
 import { AppModule } from './app.module.js';
 import { type Configuration, loadConfiguration } from './configuration.js';
+import { useWaitingRoom } from './gateway/waiting-room.js';
 import { WorkerPool } from './gateway/worker-pool.service.js';
 import { startWorker } from './start-worker.js';
 
@@ -31,6 +32,7 @@ async function serveMessages({ HOST, PORT }: Configuration): Promise<void> {
 async function serveHttp({ ROLE, HOST, PORT, WORKERS }: Configuration): Promise<void> {
   const app = await NestFactory.create(AppModule);
   app.enableShutdownHooks(SHUTDOWN_SIGNALS);
+  useWaitingRoom(app);
   if (ROLE === 'all') await startWorker(app);
   for (const { host, port } of WORKERS) app.get(WorkerPool).add(host, port);
   await app.listen(PORT, HOST);

@@ -7,6 +7,7 @@ import { DatabaseModule } from './database/database.module.js';
 import { HealthController } from './health.controller.js';
 import { OrdersModule } from './orders/orders.module.js';
 import { PendingOrdersJob } from './orders/pending-orders.job.js';
+import { ProbeController } from './probe.controller.js';
 
 /** The order microservice. It has the database, the locks and the job. */
 @Module({
@@ -29,7 +30,7 @@ import { PendingOrdersJob } from './orders/pending-orders.job.js';
     DatabaseModule,
     OrdersModule,
   ],
-  controllers: [HealthController],
+  controllers: [HealthController, ProbeController],
   providers: [PendingOrdersJob],
 })
 export class WorkerModule {}

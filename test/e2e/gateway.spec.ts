@@ -7,15 +7,16 @@ import request from 'supertest';
 import { freePorts } from '../../sample-app/demos/flash-sale/free-ports.js';
 import { GatewayModule } from '../../sample-app/src/gateway/gateway.module.js';
 import { WorkerPool } from '../../sample-app/src/gateway/worker-pool.service.js';
-import { MAX_OPEN_REQUESTS } from '../../sample-app/src/gateway/worker.client.js';
-import { CHECK_HEALTH, PLACE_ORDER } from '../../sample-app/src/messages.js';
+import { MAX_OPEN_REQUESTS, PROBE_AFTER_MS } from '../../sample-app/src/gateway/worker.client.js';
+import { CHECK_HEALTH, PLACE_ORDER, PROBE } from '../../sample-app/src/messages.js';
 import { pollUntil } from '../support/timing/poll-until.js';
 import { fakeRxjsTimeouts, ORDER } from './shop.fixture.js';
 
-/** An imitation of a worker, which answers no order until it is told to. */
+/** An imitation of a worker, which answers no order and no probe until it is told to. */
 @Controller()
 class SlowWorker {
   received = 0;
+  probes = 0;
   answer!: (outcome: 'sold') => void;
   private readonly outcome = new Promise((resolve) => (this.answer = resolve));
 
@@ -28,6 +29,12 @@ class SlowWorker {
   @MessagePattern(CHECK_HEALTH)
   check(): string {
     return 'ok';
+  }
+
+  @MessagePattern(PROBE)
+  probe(): Promise<unknown> {
+    this.probes++;
+    return this.outcome;
   }
 
   async untilReceived(count: number): Promise<void> {
@@ -117,6 +124,47 @@ describe("the sample's gateway", () => {
     await worker.untilReceived(MAX_OPEN_REQUESTS + 1);
     worker.answer('sold');
     expect((await response).status).toBe(201);
+  });
+
+  it('refuses at once if one worker is silent and the other is full', async () => {
+    const [silent, full] = [await addWorker(), await addWorker()];
+    const stuck = sendOrders(1);
+    await silent.untilReceived(1);
+    jest.advanceTimersByTime(PROBE_AFTER_MS);
+    const open = sendOrders(MAX_OPEN_REQUESTS);
+    await full.untilReceived(MAX_OPEN_REQUESTS);
+
+    await post().expect(503, /busy/);
+    expect([silent.received, silent.probes]).toEqual([1, 1]);
+    for (const worker of [silent, full]) worker.answer('sold');
+    await Promise.all([stuck, open]);
+  });
+
+  it('does not skip a silent worker if the other is unreachable', async () => {
+    const silent = await addWorker();
+    const [port] = await freePorts(1);
+    pool.add('127.0.0.1', port!);
+    const stuck = sendOrders(1);
+    await silent.untilReceived(1);
+    jest.advanceTimersByTime(PROBE_AFTER_MS);
+
+    const later = sendOrders(2);
+    await silent.untilReceived(3);
+    silent.answer('sold');
+    expect([...(await stuck), ...(await later)]).toEqual(Array(3).fill({ status: 'fulfilled', value: 'sold' }));
+  });
+
+  it('does not probe a slow worker that finishes other requests', async () => {
+    const worker = await addWorker();
+    const slow = sendOrders(1);
+    await pool.send(CHECK_HEALTH, {});
+    jest.advanceTimersByTime(PROBE_AFTER_MS);
+
+    // A probe would arrive before this request.
+    await pool.send(CHECK_HEALTH, {});
+    expect(worker.probes).toBe(0);
+    worker.answer('sold');
+    await slow;
   });
 
   it('refuses at once while no worker is reachable, and skips an unreachable one', async () => {

@@ -7,6 +7,7 @@ import { type AsyncMicroserviceOptions, type MicroserviceOptions, Transport } fr
 import type { Environment } from '../harness/environment.js';
 import { OrdersModule } from '../../src/orders/orders.module.js';
 import { PaymentsService } from '../../src/orders/payments.service.js';
+import { ProbeController } from '../../src/probe.controller.js';
 import { StorageModule } from '../harness/storage.module.js';
 import { UnsafeOrdersService } from './unsafe/unsafe-orders.service.js';
 import { UnsafeOrdersController } from './unsafe/unsafe-orders.controller.js';
@@ -16,7 +17,7 @@ import { SHUTDOWN_SIGNALS } from '../harness/shutdown-signals.js';
 
 @Module({
   imports: [StorageModule, EventEmitterModule.forRoot(), OrdersModule],
-  controllers: [UnsafeOrdersController],
+  controllers: [ProbeController, UnsafeOrdersController],
   providers: [PauseSubscriber, PaymentsService, UnsafeOrdersService],
 })
 class DemoModule {}

@@ -9,6 +9,8 @@ const REPLY_TIMEOUT_MS = 20_000;
 /**
  * Sends requests to the workers, round-robin. If a worker is full or its connection fails, the next one gets the
  * request, which is safe because orders are idempotent. The pool has no queue: if no worker is left, it refuses.
+ *
+ * A silent worker is skipped until it answers its probe, unless no other worker is reachable.
  */
 @Injectable()
 export class WorkerPool implements BeforeApplicationShutdown {
@@ -23,9 +25,14 @@ export class WorkerPool implements BeforeApplicationShutdown {
 
   /** @throws ServiceUnavailableException if no worker has handled the request, or if its outcome is unknown */
   async send<T>(pattern: string, message: unknown): Promise<T> {
-    const first = this.turn++ % this.workers.length;
-    for (const worker of [...this.workers.slice(first), ...this.workers.slice(0, first)]) {
-      if (this.isClosing || worker.isFull) continue;
+    let hasFullWorker = false;
+    for (const worker of this.listInTurn()) {
+      // A full worker will soon have room, so a quick refusal is better than a wait for a silent one.
+      if (this.isClosing || (hasFullWorker && worker.isSilent)) break;
+      if (worker.isFull) {
+        hasFullWorker = true;
+        continue;
+      }
       const reply = withTimeout(worker.send<T>(pattern, message), REPLY_TIMEOUT_MS);
       this.replies.add(reply);
       try {
@@ -57,5 +64,14 @@ export class WorkerPool implements BeforeApplicationShutdown {
     this.isClosing = true;
     await Promise.allSettled(this.replies);
     for (const worker of this.workers) await worker.close();
+  }
+
+  /** Returns the workers in the order in which to try them. The one that has been silent the longest is last. */
+  private listInTurn(): WorkerClient[] {
+    const responsive = this.workers.filter((worker) => !worker.isSilent);
+    const silent = this.workers.filter((worker) => worker.isSilent).sort((a, b) => b.silentSince - a.silentSince);
+    if (responsive.length === 0) return silent;
+    const first = this.turn++ % responsive.length;
+    return [...responsive.slice(first), ...responsive.slice(0, first), ...silent];
   }
 }

@@ -1,5 +1,6 @@
 import { type ClientProxy, ClientProxyFactory, Transport } from '@nestjs/microservices';
-import { CHECK_HEALTH } from '../messages.js';
+import { retry, type Subscription, timer } from 'rxjs';
+import { CHECK_HEALTH, PROBE } from '../messages.js';
 import { withTimeout } from '../with-timeout.js';
 
 /**
@@ -10,11 +11,16 @@ export const MAX_OPEN_REQUESTS = 500;
 /** A request counts as open even after its buyer has got a timeout. After this time, it is considered lost. */
 const LOST_AFTER_MS = 120_000;
 const HEALTH_TIMEOUT_MS = 5_000;
+/** A worker gets a probe if it has a request, and returns no result for this long. */
+export const PROBE_AFTER_MS = 2_000;
+const PROBE_RETRY_MS = 1_000;
 
 /** The gateway's connection to one worker. It connects on demand, also after the worker has restarted. */
 export class WorkerClient {
   private readonly client: ClientProxy;
   private openRequests = 0;
+  private results = 0;
+  private probe: { readonly sentAt: number; readonly subscription: Subscription } | undefined;
 
   constructor(host: string, port: number) {
     this.client = ClientProxyFactory.create({ transport: Transport.TCP, options: { host, port } });
@@ -24,12 +30,30 @@ export class WorkerClient {
     return this.openRequests >= MAX_OPEN_REQUESTS;
   }
 
+  /** Whether the worker has yet to answer a probe. It may be frozen. */
+  get isSilent(): boolean {
+    return this.probe !== undefined;
+  }
+
+  /** When the unanswered probe was first sent, or `Infinity` if there is none. */
+  get silentSince(): number {
+    return this.probe?.sentAt ?? Infinity;
+  }
+
   async send<T>(pattern: string, message: unknown): Promise<T> {
+    const resultsBefore = this.results;
+    const watchdog = timer(PROBE_AFTER_MS).subscribe(() => {
+      // A worker that has finished other requests in the meantime is only slow.
+      if (this.results === resultsBefore) this.startProbe();
+    });
     this.openRequests++;
     try {
-      return await withTimeout(this.client.send<T>(pattern, message), LOST_AFTER_MS);
+      const result = await withTimeout(this.client.send<T>(pattern, message), LOST_AFTER_MS);
+      this.results++;
+      return result;
     } finally {
       this.openRequests--;
+      watchdog.unsubscribe();
     }
   }
 
@@ -39,6 +63,19 @@ export class WorkerClient {
   }
 
   async close(): Promise<void> {
+    this.endProbe();
     await this.client.close();
+  }
+
+  /** A probe has no timeout, because a frozen worker answers it when it resumes. It is repeated if it fails. */
+  private startProbe(): void {
+    if (this.isSilent) return;
+    const answer = this.client.send(PROBE, {}).pipe(retry({ delay: PROBE_RETRY_MS }));
+    this.probe = { sentAt: performance.now(), subscription: answer.subscribe(() => this.endProbe()) };
+  }
+
+  private endProbe(): void {
+    this.probe?.subscription.unsubscribe();
+    this.probe = undefined;
   }
 }

@@ -129,7 +129,7 @@ describe('the shop with a gateway and two workers', () => {
       provider.isHoldingReplies = false;
       for (const { reply } of provider.listRequests(replacement)) reply();
 
-      // The gateway would send half of the retries to the paused worker. They can finish only after its leases.
+      // The gateway may have sent retries to the paused worker. Its orders can finish only after its leases.
       const client = new WorkerClient('127.0.0.1', firstPort);
       cleanups.push(() => client.close());
       const takeOver = (n: number) =>
