@@ -1,4 +1,5 @@
-import { Logger } from '@nestjs/common';
+import type { Server } from 'node:http';
+import { type INestApplication, Logger } from '@nestjs/common';
 import { ConfigModule } from '@nestjs/config';
 import { NestFactory } from '@nestjs/core';
 import { type MicroserviceOptions, Transport } from '@nestjs/microservices';
@@ -30,7 +31,7 @@ async function serveMessages({ HOST, PORT }: Configuration): Promise<void> {
 }
 
 async function serveHttp({ ROLE, HOST, PORT, WORKERS }: Configuration): Promise<void> {
-  const app = await NestFactory.create(AppModule);
+  const app = await NestFactory.create<INestApplication<Server>>(AppModule);
   app.enableShutdownHooks(SHUTDOWN_SIGNALS);
   useWaitingRoom(app);
   if (ROLE === 'all') await startWorker(app);

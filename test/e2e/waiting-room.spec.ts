@@ -102,7 +102,7 @@ describe('a gateway whose waiting room is full', () => {
       .post('/orders')
       .type('json')
       .send('{ not JSON')
-      .expect('Retry-After', '1')
+      .expect('Retry-After', /^[1-5]$/)
       .expect(503, { statusCode: 503, error: 'Service Unavailable', message: 'Too many orders are waiting.' });
     expect(send).not.toHaveBeenCalled();
     await request(url).get('/stock/lamp').expect(200);

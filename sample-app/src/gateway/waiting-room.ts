@@ -1,11 +1,13 @@
+import { randomInt } from 'node:crypto';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { type INestApplication, ServiceUnavailableException } from '@nestjs/common';
-import { RETRY_AFTER_SECONDS } from './retry-after.filter.js';
 
 export const MAX_WAITING = 200;
 export const ORDERS_PER_TURN = 10;
 /** While connections keep arriving, orders still enter after this many turns. */
 export const MAX_SKIPPED_TURNS = 100;
+/** Refused buyers return at random times. If all returned every second, refusing them would slow the sale. */
+const MAX_RETRY_AFTER_SECONDS = 5;
 
 const REFUSAL = JSON.stringify(new ServiceUnavailableException('Too many orders are waiting.').getResponse());
 
@@ -68,7 +70,7 @@ export class WaitingRoom {
 function refuse(response: ServerResponse): void {
   response.statusCode = 503;
   response.setHeader('Content-Type', 'application/json; charset=utf-8');
-  response.setHeader('Retry-After', RETRY_AFTER_SECONDS);
+  response.setHeader('Retry-After', randomInt(1, MAX_RETRY_AFTER_SECONDS + 1));
   response.end(REFUSAL);
 }
 
