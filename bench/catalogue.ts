@@ -1,5 +1,6 @@
 import { crowd } from './crowd/crowd.bench.js';
 import { loadBenchmarks } from './load/load.bench.js';
+import { moduleCost } from './module-cost/module-cost.bench.js';
 import { mongodbUncontended } from './mongodb/mongodb.bench.js';
 import { curator, redisson } from './peers/peers.bench.js';
 import { redisContended } from './redis/contended.bench.js';
@@ -17,6 +18,7 @@ import type { Benchmark } from './support/benchmark.js';
 export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   'redis-new-keys': redisNewKeys,
   'redis-contended': redisContended,
+  'redis-module-cost': moduleCost(),
   'fence-round-trips': fenceRoundTrips,
   'postgres-sale': sqlSale('postgres'),
   'mariadb-sale': sqlSale('mariadb'),

@@ -34,7 +34,7 @@ const program: Command = new Command('npm run bench --')
   .option('--rounds <n>', 'rounds per benchmark', parsePositiveInteger, 5)
   .option('--seconds <n>', 'how long each case is measured per round', parsePositiveInteger, 2)
   .option('--all', 'show each case at every retry interval, not only at its best', false)
-  .option('--only <a,b>', 'run only the first case and the cases whose names contain one of these strings', '')
+  .option('--only <a,b>', 'run only the baseline and the cases whose names contain one of these strings', '')
   .option(
     '--compare-with <path>',
     'add another build: a built checkout, or a file from npm pack (repeatable)',

@@ -1,6 +1,3 @@
-import { Agent } from 'node:http';
-import { setTimeout } from 'node:timers/promises';
-import { postOrder } from '../../sample-app/demos/flash-sale/post-order.js';
 import { withSql } from '../../test/support/clients/with-sql.js';
 import type { SqlEngine } from '../../test/support/servers/sql-engines.js';
 import { withRedis } from '../redis/with-redis.js';
@@ -8,55 +5,56 @@ import { ENGINE_NAMES } from '../sql/support/cases.js';
 import { withSqlServer } from '../sql/support/with-sql-server.js';
 import type { Benchmark, Measure, Metrics } from '../support/benchmark.js';
 import { percentile } from '../support/statistics.js';
-import { getCaseNames, OVERLOAD, RATES } from './cases.js';
+import { CONNECTION_FAILED, MAX_ATTEMPTS, type Sale, sendCrowd, type TimedAnswer } from './buyers.js';
+import { getCaseNames, isSustained, OVERLOAD, RATES } from './cases.js';
 import { startCpuMeter } from './cpu-meter.js';
 import { type ShopInstance, withShops } from './shop-instances.js';
 
 const BUYERS_PER_ITEM = 5;
 const INSTANCES = 2;
-const WARM_UP_RATE = 100;
-const CONNECTION_FAILED = 0;
-
-interface Sale {
-  readonly sku: string;
-  readonly buyers: number;
-  readonly rate: number;
-}
-
-interface Response {
-  readonly status: number;
-  /** From the time at which the order was due, so that a late sender cannot hide a queue. */
-  readonly ms: number;
-}
+const WARM_UP_RATE = 200;
 
 /** The sample application under a crowd that does not wait for its answers. `CROWD_BUYERS` changes its size. */
 export function crowd(engine: SqlEngine): Benchmark {
   const buyers = Number(process.env['CROWD_BUYERS'] ?? 5_000);
   if (!Number.isInteger(buyers) || buyers < 1) throw new Error('CROWD_BUYERS must be a positive integer.');
+  let sustainedRate = 0;
   const createCase =
-    (rate: number): Measure =>
-    () =>
-      withSqlServer(engine, (database) =>
-        withRedis(({ url }) =>
-          withShops(INSTANCES, { DATABASE_URL: database, LOCK_URL: url }, async (shops) => {
-            await sell(database, shops, { sku: 'warm-up', buyers: Math.ceil(buyers / 5), rate: WARM_UP_RATE });
-            return await sell(database, shops, { sku: 'hot-item', buyers, rate });
-          }),
-        ),
-      );
+    (rate: number, factor: number): Measure =>
+    async () => {
+      // The page shows only the highest sustained rate, and the lower ones take the longest.
+      if (rate < sustainedRate) return {};
+      const metrics = await measureSale(engine, buyers, factor * rate);
+      if (factor === 1 && isSustained((name) => metrics[name] ?? NaN)) sustainedRate = rate;
+      return metrics;
+    };
   return {
     name: `${ENGINE_NAMES[engine]} and Redis, the sample shop, ${buyers} buyers for ${getStock(buyers)} items`,
     settings:
-      `${INSTANCES} instances with their defaults, including a payment of 300 ms; evenly spaced orders, none repeated; ` +
+      `${INSTANCES} instances with their defaults, including a payment of 300 ms; evenly spaced buyers, who honour Retry-After ` +
+      `for up to ${MAX_ATTEMPTS} attempts; final: the time until a buyer's last answer; ` +
+      'skips the rates below one that is sustained; ' +
       'CPU in % of one core; checks that the stock, the orders and the answers add up',
     better: 'less',
+    hasIndependentCases: true,
     cases: Object.fromEntries(
       RATES.flatMap((rate) => [
-        [getCaseNames(rate).normal, createCase(rate)],
-        [getCaseNames(rate).overload, createCase(OVERLOAD * rate)],
+        [getCaseNames(rate).normal, createCase(rate, 1)],
+        [getCaseNames(rate).overload, createCase(rate, OVERLOAD)],
       ]),
     ),
   };
+}
+
+function measureSale(engine: SqlEngine, buyers: number, rate: number): Promise<Metrics> {
+  return withSqlServer(engine, (database) =>
+    withRedis(({ url }) =>
+      withShops(INSTANCES, { DATABASE_URL: database, LOCK_URL: url }, async (shops) => {
+        await sell(database, shops, { sku: 'warm-up', buyers: Math.ceil(buyers / 5), rate: WARM_UP_RATE });
+        return await sell(database, shops, { sku: 'hot-item', buyers, rate });
+      }),
+    ),
+  );
 }
 
 function getStock(buyers: number): number {
@@ -67,40 +65,41 @@ async function sell(database: string, shops: readonly ShopInstance[], sale: Sale
   const stock = getStock(sale.buyers);
   await withSql(database, (query) => query(`INSERT INTO shop_stock VALUES ('${sale.sku}', ${stock})`));
   const readCpu = startCpuMeter();
-  const responses = await sendCrowd(shops, sale);
+  const urls = shops.map(({ url }) => url);
+  const purchases = await sendCrowd(urls, sale);
   const cpu = readCpu();
 
-  const times = responses.map(({ ms }) => ms);
-  const listTimes = (status: number): number[] =>
-    responses.filter((each) => each.status === status).map(({ ms }) => ms);
-  const [sold, unavailable] = [listTimes(201), listTimes(503)];
-  const unexpected = responses.find(({ status }) => ![CONNECTION_FAILED, 201, 409, 503].includes(status));
+  const attempts = purchases.flatMap((purchase) => purchase.attempts);
+  const answers = attempts.filter(({ status }) => status !== CONNECTION_FAILED);
+  const unexpected = answers.find(({ status }) => ![201, 409, 503].includes(status));
   if (unexpected) throw new Error(`An order got status ${unexpected.status}.`);
-  await checkAccounts(database, sale.sku, stock, sold.length);
+
+  const finals = purchases.map(({ final }) => final);
+  const sold = withStatus(finals, 201).length;
+  const gaveUp = finals.length - sold - withStatus(finals, 409).length;
+  if (gaveUp === 0 && sold !== stock) throw new Error(`Every buyer has an outcome, but ${sold} of ${stock} are sold.`);
+  await checkAccounts(database, sale.sku, stock, sold);
   return {
-    'p99 ms': percentile(times, 99),
-    'p50 ms': percentile(times, 50),
-    sold: sold.length,
-    'status 503': unavailable.length,
-    'p50 of 503': percentile(unavailable, 50),
-    'no answer': listTimes(CONNECTION_FAILED).length,
+    'p99 ms': getTime(answers, 99),
+    'p50 ms': getTime(answers, 50),
+    'final p99 ms': getTime(finals, 99),
+    'final p50 ms': getTime(finals, 50),
+    sold,
+    'status 503': withStatus(answers, 503).length,
+    'p50 of 503': getTime(withStatus(answers, 503), 50),
+    'no answer': attempts.length - answers.length,
+    'gave up': gaveUp,
     ...cpu,
   };
 }
 
-async function sendCrowd(shops: readonly ShopInstance[], { sku, buyers, rate }: Sale): Promise<Response[]> {
-  // With a timeout, the agent closes an idle connection before the server does, which could race with a request.
-  const agent = new Agent({ keepAlive: true, timeout: 60_000 });
-  const startedAt = performance.now();
-  const responses: Promise<Response>[] = [];
-  for (let n = 0; n < buyers; n++) {
-    const dueAt = startedAt + (1000 * n) / rate;
-    if (dueAt > performance.now()) await setTimeout(dueAt - performance.now());
-    const order = { requestId: `${sku}-${n}`, buyer: `buyer-${n}`, sku };
-    const answer = postOrder(`${shops[n % shops.length]?.url ?? ''}/orders`, order, agent);
-    responses.push(answer.then(({ status }) => ({ status, ms: performance.now() - dueAt })));
-  }
-  return await Promise.all(responses).finally(() => agent.destroy());
+function withStatus(answers: readonly TimedAnswer[], status: number): TimedAnswer[] {
+  return answers.filter((answer) => answer.status === status);
+}
+
+function getTime(answers: readonly TimedAnswer[], percent: number): number {
+  const times = answers.map(({ ms }) => ms);
+  return percentile(times, percent);
 }
 
 /** An order that got status 503 may be pending or paid, so the database can have more sales than the buyers saw. */

@@ -4,6 +4,7 @@ import { renderCrowdBlocks } from './crowd-blocks.js';
 import { renderFencedBlocks } from './fenced-blocks.js';
 import { renderHeadline } from './headline.js';
 import { renderWaits } from './load-blocks.js';
+import { renderModuleCost } from './module-cost-block.js';
 import { renderPeerBlocks } from './peer-blocks.js';
 import { PLAN } from './plan.js';
 import { readResult } from './results.js';
@@ -68,6 +69,7 @@ export function renderBlocks(): Record<string, string> {
     ...renderCrowdBlocks(),
     ...renderFencedBlocks(),
     ...renderPeerBlocks(),
+    'module-cost': renderModuleCost(),
     waits: renderWaits(),
     uncontended: renderComparisons(['backend', 'baseline, µs', `${LOCKED}, µs`], UNCONTENDED),
     throughput: renderComparisons(['workload', '`SET NX`, locks/s', `${LOCKED}, locks/s`], THROUGHPUT),

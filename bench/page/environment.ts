@@ -12,7 +12,7 @@ export function describeMachine(): string {
 
 export function describeCommit(): string {
   const git = (...args: string[]): string => execFileSync('git', args, { encoding: 'utf8' }).trim();
-  const changes = git('status', '--porcelain', '--', 'lib', 'bench', `:!${RESULTS_FOLDER}`);
+  const changes = git('status', '--porcelain', '--', 'lib', 'sample-app', 'bench', `:!${RESULTS_FOLDER}`);
   return git('rev-parse', '--short=7', 'HEAD') + (changes === '' ? '' : '-dirty');
 }
 

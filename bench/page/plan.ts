@@ -34,10 +34,11 @@ export const PLAN: readonly PlanEntry[] = [
   // Sequential latency varies most between rounds, so its range needs more of them.
   { ...entry('redis-new-keys', '', 'ioredis', '@verrou/core'), runs: 3, rounds: 5 },
   { ...entry('redis-contended', LOCKED), runs: 3, rounds: 2 },
+  { ...entry('redis-module-cost', '', '@nestjs/core'), rounds: 7 },
   { ...entry('fence-round-trips', '', 'pg', 'mysql2', 'typeorm'), rounds: 1 },
   sale('postgres-sale'),
   sale('mariadb-sale'),
-  // A round sends a fixed number of buyers in each case, and takes over three minutes.
+  // A round sends a fixed number of buyers in each case, and takes up to three minutes.
   { ...entry('postgres-crowd', ''), rounds: 1 },
   { ...entry('mariadb-crowd', ''), rounds: 1 },
   { ...entry('postgres-new-products', ''), seconds: 2 },

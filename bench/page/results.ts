@@ -7,7 +7,7 @@ export const RESULTS_FOLDER = 'bench/results';
 export interface Result {
   readonly name: string;
   readonly settings: string;
-  /** Ends with `-dirty` if the library or the benchmarks had uncommitted changes. */
+  /** Ends with `-dirty` if the library, the sample or the benchmarks had uncommitted changes. */
   readonly commit: string;
   readonly machine: string;
   /** The versions of Node, the servers and the libraries. */

@@ -21,6 +21,8 @@ export interface Benchmark {
   readonly better?: 'more' | 'less';
   /** Sets up and removes what all rounds share. */
   readonly around?: (runRounds: () => Promise<void>) => Promise<void>;
+  /** Whether each case stands alone, so that `--only` can leave out the first. */
+  readonly hasIndependentCases?: boolean;
   /** The cases by row label. The first is the baseline with which the others are compared. */
   readonly cases: Readonly<Record<string, Measure | Variants>>;
 }

@@ -4,21 +4,24 @@ import { getLabel, type Samples } from './samples.js';
 export interface MeasureOptions {
   readonly rounds: number;
   readonly scale: Scale;
-  /** Comma-separated strings. Only the first case and the cases whose names contain one of them are run. */
+  /** Comma-separated strings. Only the baseline and the cases whose names contain one of them are run. */
   readonly only: string;
 }
 
 /** Measures the cases in interleaved rounds. */
 export async function measureCases(bench: Benchmark, { rounds, scale, only }: MeasureOptions): Promise<Samples[]> {
   console.log(`\n${bench.name}\n  ${bench.settings}`);
+  const isBaseline = (index: number): boolean => index === 0 && !bench.hasIndependentCases;
   const rows = Object.entries(bench.cases)
-    .filter(([name], i) => i === 0 || only.split(',').some((text) => name.includes(text)))
+    .filter(([name], i) => isBaseline(i) || only.split(',').some((text) => name.includes(text)))
     .flatMap(([name, entry]): [Omit<Samples, 'metrics'>, Measure][] =>
       typeof entry === 'function'
         ? [[{ case: name }, entry]]
         : Object.entries(entry).map(([variant, measure]) => [{ case: name, variant }, measure]),
     )
     .map(([row, measure]) => ({ row, measure, metrics: {} as Record<string, number[]> }));
+  if (rows.length === 0)
+    throw new Error(`No case matches "${only}". Choose from: ${Object.keys(bench.cases).join(', ')}.`);
   const runRounds = async (): Promise<void> => {
     for (let round = 1; round <= rounds; round++) {
       for (const { row, measure, metrics } of rows) {

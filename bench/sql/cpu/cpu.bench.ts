@@ -70,7 +70,7 @@ export function sqlCpu(engine: SqlEngine): Benchmark {
   return {
     name: `${ENGINE_NAMES[engine]}, the CPU time of a NestJS application: ${String(PRODUCTS.length)} callers on distinct keys`,
     settings:
-      'the sell() of README.md, and a read without a lock; both cases use the same TypeORM code and lock in Redis; ' +
+      'the sell() of docs/guides/database-writes.md, and a read without a lock; both cases use the same TypeORM code and lock in Redis; ' +
       `warm-up: ${String(WARM_UP_CALLS_EACH * PRODUCTS.length)} calls of each; checks the stock of every product`,
     better: 'less',
     around: (runRounds) =>
