@@ -33,6 +33,7 @@ export class WaitingCall implements BatchMember, FifoEntry<WaitingCall> {
   /** Lets suspended calls wait again, in a group of their own, so that a bad item among them holds up no later call. */
   static resume(calls: readonly WaitingCall[]): void {
     const group = new Fifo<WaitingCall>();
+    // Both `unshift()` and the place's `resume()` insert at the front, so going backwards keeps the order of the calls.
     for (const call of calls.toReversed()) {
       call.#group = group;
       group.unshift(call);
@@ -42,6 +43,7 @@ export class WaitingCall implements BatchMember, FifoEntry<WaitingCall> {
 
   /** Lets suspended calls wait again, in their order, each for a run of its own. */
   static resumeSingly(calls: readonly WaitingCall[]): void {
+    // Backwards, because each call returns to the front of the queue.
     for (const call of calls.toReversed()) WaitingCall.resume([call]);
   }
 
@@ -102,9 +104,16 @@ export class WaitingCall implements BatchMember, FifoEntry<WaitingCall> {
     const taken: WaitingCall[] = [];
     let size = this.items.length;
     for (const call of this.#group ?? []) {
-      if (call !== this && size + call.items.length > maxItems) break;
+      // The holder is still in the group, and `size` already includes its items.
+      if (call === this) {
+        this.leaveGroup();
+        continue;
+      }
+      if (size + call.items.length > maxItems) break;
       call.leaveGroup();
-      if (call === this || !call.#place?.suspend()) continue;
+      // Suspending fails if the call has left the queue or its `wait` has run out. The holder then leaves it alone.
+      const isSuspended = call.#place?.suspend() ?? false;
+      if (!isSuspended) continue;
       size += call.items.length;
       taken.push(call);
     }

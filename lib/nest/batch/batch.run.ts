@@ -3,8 +3,15 @@
  *
  * It takes matching waiters along once its transaction has begun, and runs the method with the items of all. After a
  * certain rollback, it returns the second half of the calls to the queue and runs again, until the run commits or only
- * its own call is left. After their second deadlock, it returns all the other calls, which then run singly. After any other
- * failure nothing repeats, because the items may be stored.
+ * its own call is left. After any other failure nothing repeats, because the items may be stored.
+ *
+ * Each call counts the deadlocks of its runs. After a deadlock with a certain rollback, the holder's count decides:
+ *
+ *   deadlock   in a run with other calls             in a run of its own
+ *   1st        returns half of them, and repeats     throws
+ *   2nd        returns all to run singly, repeats    repeats
+ *   3rd        (it runs singly by then)              repeats
+ *   4th                                              throws
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -92,6 +99,7 @@ export class BatchRun {
 
   #takeOthers(lease: InternalLease): void {
     const maxItems = this.locked.rule.batch as number;
+    // If the lease may have expired or is lost, the other calls keep waiting, instead of failing with this one.
     if (lease.isSafe) this.#others = this.holder.takeAlong(maxItems);
     this.#hasTakenOthers = true;
   }
@@ -110,13 +118,15 @@ export class BatchRun {
     const { returned, itemsBefore } = this.#attempt;
     if (!this.#canRepeatHelp(error)) throw error;
 
+    // Each fenced transaction under the lease has added a check, through `findBatch(lease)`. It tells whether that
+    // transaction has certainly rolled back, and may ask the server.
     const rollbackChecks = this.holder.takeRollbackChecks();
     const answers = await Promise.allSettled(rollbackChecks.map(async (check) => await check()));
     const isRolledBack = isRollbackCertain(answers);
-    // The error may concern only one of the calls, so that of a lost lease takes precedence. The exception is the error
-    // of a COMMIT that may have taken effect.
-    const mayHaveFailedInCommit = !isRolledBack && returned !== 'nothing';
-    if (!mayHaveFailedInCommit) lease.assertHeld();
+    // `error` may concern only one of the calls, so a lost lease is reported instead. If the method has returned and the
+    // rollback is uncertain, `error` stays, because it may be that of a COMMIT that has taken effect.
+    const hasMethodThrown = returned === 'nothing';
+    if (isRolledBack || hasMethodThrown) lease.assertHeld();
     if (!isRolledBack) throw error;
 
     const areItemsUnchanged = isDeepStrictEqual(itemsBefore, readProperties(this.#listItems()));
@@ -135,12 +145,15 @@ export class BatchRun {
     return this.#mayRepeatAlone && isDeadlock(error);
   }
 
-  /** While the runs of other keys still deadlock, the server may abort a single call that only waits between them. */
+  /**
+   * While the runs of other keys still deadlock, the server may abort a single call that only waits between them. Only a
+   * call from a shared run that has deadlocked repeats for this reason. The count excludes the current attempt.
+   */
   get #mayRepeatAlone(): boolean {
     return this.holder.deadlocks > 0 && this.holder.deadlocks <= MAX_DEADLOCKS;
   }
 
-  /** Makes the next attempt smaller. */
+  /** Makes the next attempt smaller. The count of deadlocks includes the attempt that has just failed. */
   #returnCallsToQueue(): void {
     if (this.holder.deadlocks >= MAX_DEADLOCKS) {
       const allOthers = this.#others.splice(0);

@@ -24,8 +24,11 @@ import { type Groups, WaitingCall } from './batch.queue.js';
 import { BatchRun } from './batch.run.js';
 
 /**
- * Numbers the run whose `afterCommit()` callbacks make a call. Such calls merge only with each other. A run with new
- * calls would have callbacks of its own, so under steady traffic each run would wait for the next.
+ * Holds the number of the run whose `afterCommit()` callbacks are running. It is part of the signature, so the calls that
+ * those callbacks make merge only with each other.
+ *
+ * A call returns only after the callbacks of its run. Suppose that a callback of run 1 awaits a call, which shares run 2
+ * with new calls. Their callbacks await run 3, which has new calls again. Under steady traffic, run 1 would never return.
  */
 const finishingRuns = new ContextSlot<number>();
 let runCount = 0;
@@ -58,9 +61,11 @@ export function createBatchedMethod(locked: LockedMethod, method: Method): (self
     });
     const [outcome] = await Promise.allSettled([locking]);
     call.leaveGroup();
+    // The holder first ends the calls that it has taken along, whether its run has succeeded or not.
     if (ownRun) await finishRun(ownRun, outcome);
-    // For a served call, `locking` has resolved without a result. See `WaitingCall.serve()`.
+    // A served call has no `ownRun`, and its `locking` has resolved without a result. See `WaitingCall.serve()`.
     if (call.isServed) return call.getServedResults();
+    // The holder gets its own results or error here, and a refused call gets its refusal.
     return await locking;
   };
 }

@@ -5,6 +5,19 @@
  * This file refuses such a transaction or setting. To tell an extension's call from the application's, it notes in the
  * async context which hooks and which nested `$transaction()` calls are running. A hook is a function of a query
  * extension. The registered client is the one that was passed to `prismaTransactions()`, with its extensions.
+ *
+ *   caller                          $transaction() on the     $transaction() on        changes a setting
+ *                                   registered client         another client
+ *   no hook                         joins                     joins (1)                allowed (2, 3)
+ *   hook of the registered client   joins                     refused                  allowed (2)
+ *   hook of another client          refused                   refused                  refused
+ *
+ * 1. Refused if an extension has replaced `$transaction()`.
+ * 2. Refused inside a nested `$transaction()` on another client.
+ * 3. Warns inside any other nested `$transaction()`, if an extension has added methods, since the caller may be one.
+ *
+ * A setting from a hook of the registered client also lasts until the method ends, but that client's queries run those
+ * hooks anyway. The setting of another client, such as one that bypasses the policies, would leak into those queries.
  */
 
 import { ContextSlot } from '../../../core/async-context/context-slot.js';

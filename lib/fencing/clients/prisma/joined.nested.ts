@@ -36,8 +36,12 @@ export async function runTransaction(
     if (getFields(options)['isolationLevel']) refuse(unit, NESTED_OPTIONS);
     if (typeof work !== 'function') return await runInOrder(work as Iterable<unknown>);
     const enter = captureContext(call);
-    const prismaTx = client._createItxClient({ ...transaction, joined: { ...joined, enter } }) as PrismaInternals;
+    // Prisma passes this record with each query of `tx`. It names the fenced transaction, so no new one begins.
+    const partTransaction = { ...transaction, joined: { ...joined, enter } };
+    const prismaTx = client._createItxClient(partTransaction) as PrismaInternals;
+    // A call on `tx` always finds that record and joins, so it never invokes `begin`.
     const $transaction: Method = (...innerArgs) => enter(() => runTransaction(tx, innerArgs, begin));
+    // The callback gets Prisma's client for the record, with our `$transaction()`.
     const tx: PrismaInternals = addOwnMembers(prismaTx, { $transaction });
     return await (work as Method)(tx);
   };
@@ -49,7 +53,8 @@ export async function runTransaction(
 
 /**
  * Returns a function that runs a task in the current async context, which is that of `call`, unless the task is already
- * inside that call. If a queue runs a query of the call's `tx`, a hook that uses the base client must join too.
+ * inside that call. The application may pass `tx` to a task queue of its own, which runs the query in an unrelated
+ * context. If a hook of that query uses the base client, the hook's query must join too.
  */
 function captureContext(call: ClientCall): (task: Method) => unknown {
   const runInCapturedContext = bindSlots((task: Method) => task());
@@ -59,7 +64,10 @@ function captureContext(call: ClientCall): (task: Method) => unknown {
   };
 }
 
-/** Returns a view of `tx` with `members`. These also take every assignment, which Prisma's `tx` would pass to the client. */
+/**
+ * Returns a view of `tx` with `members`. If the callback assigns a property to the view, `members` stores it. Prisma's
+ * `tx` would store it on the client, where it would outlive the call.
+ */
 function addOwnMembers(tx: PrismaInternals, members: object): PrismaInternals {
   return new Proxy(tx, {
     get: (_, name) => Reflect.get(Object.hasOwn(members, name) ? members : tx, name) as unknown,

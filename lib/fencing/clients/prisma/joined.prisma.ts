@@ -5,6 +5,15 @@
  * - `_createPrismaPromise()` builds a query. joined.query.ts chooses its transaction.
  * - `_request()` sends a query. joined.request.ts checks it.
  * - `$transaction()` begins a transaction. joined.nested.ts makes it a part of the fenced one.
+ *
+ * An instance has three layers, from the outside in:
+ *
+ *   view     Our proxy, which the application gets. It replaces `$transaction()`, `$extends()` and the getters.
+ *   client   Prisma's proxy, which adds the models. It is `this` in the constructor, or a result of `$extends()`.
+ *   root     The plain object behind all clients of the instance. It has no models, and gets the first two interceptors.
+ *
+ * `$transaction()` is intercepted twice. The view sees a call before an extension's own `$transaction()` does, and the
+ * class sees the calls that bypass the view. A call with no fenced transaction to join passes through both to Prisma.
  */
 
 import { LockUsageError } from '../../../core/contract/errors.js';
@@ -73,7 +82,8 @@ function listGetters(prototype: object, base: object, models: string[]): Propert
 /**
  * Returns a view of a client or an extended client, with its own `$transaction()` and `$extends()`.
  *
- * @param getters These run on the view. Prisma would run them on an object without models.
+ * @param getters The application's getters, which get the view as `this`. Prisma's proxy would give them the object
+ * behind it, on which a model such as `this.account` is undefined.
  */
 function createJoinedView(client: PrismaInternals, getters: PropertyDescriptorMap): PrismaInternals {
   const $transaction: Method = (...args) => {

@@ -6,6 +6,11 @@
  * 2. The query joins the fenced transaction in which it was built.
  * 3. It joins the fenced transaction in which it is first awaited, if that is another one.
  * 4. It runs on the pool.
+ *
+ * The rules also choose the async context of the query's hooks, which are the functions of Prisma's query extensions.
+ * That context decides which transaction a hook's own queries join. Under rules 1 and 3, it is where the query is
+ * awaited. Under rules 2 and 4, it is where the query was built, if that was in a fenced transaction. The exception is
+ * a query of rule 2 that a part of the same transaction awaits: its hooks run in that part.
  */
 
 import { bindSlots } from '../../../core/async-context/context-slot.js';

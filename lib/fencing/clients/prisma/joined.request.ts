@@ -28,6 +28,7 @@ export function sendRequest([request]: [Request], send: Method, client: unknown)
   const joined = request.transaction?.joined;
   const scope = joined ?? findOwnScope(client);
   if (!scope) {
+    // The query is unrelated.
     checkSecondInstance(client, request, sql);
     return send(request);
   }
@@ -37,9 +38,11 @@ export function sendRequest([request]: [Request], send: Method, client: unknown)
   const tracker = findRequestTracker(request.transaction?.id);
   const isFenced = joined !== undefined || tracker !== undefined;
   const isRegisteredClient = hasRegisteredExtensions(client, scope);
-  if (joined) {
+  const kind = classifyQuery(scope, request, tracker);
+  // An explicit query needs neither branch, because its `tx` checks it.
+  if (kind === 'joined') {
     checkJoinedQuery(unit, request, sql, tracker);
-  } else if (!isFenced && !isOnTxOf(scope, request)) {
+  } else if (kind === 'outside') {
     unit.assertInTime();
     checkOutside(unit, getRequestAccess(request, sql));
   }
@@ -49,6 +52,17 @@ export function sendRequest([request]: [Request], send: Method, client: unknown)
     return sendWithHooks({ unit, isRegisteredClient }, send, request);
   };
   return joined?.enter ? joined.enter(checkAndSend) : checkAndSend();
+}
+
+function classifyQuery(
+  scope: FencedScope<object>,
+  request: Request,
+  tracker: RequestTracker | undefined,
+): 'joined' | 'explicit' | 'outside' {
+  if (request.transaction?.joined) return 'joined';
+  if (tracker) return 'explicit';
+  // The scope's own `tx` has no tracker once its transaction has ended, or if a custom `TransactionClient` has begun it.
+  return isOnTxOf(scope, request) ? 'explicit' : 'outside';
 }
 
 /** Returns an empty string for the query of a model. */

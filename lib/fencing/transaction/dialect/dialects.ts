@@ -11,25 +11,18 @@ import {
 } from '../../check/fence.upsert.js';
 import type { FencingToken } from '../../check/fencing-token.js';
 import { getFirstRow, getRows } from '../../check/result-rows.js';
+import { createMysqlSession, type SessionSettings } from './mysql.session.js';
 
 export type Query = (sql: string) => PromiseLike<unknown>;
 
 /** Runs statements in order, stops at the first error, and returns the result of the last one. */
 export type Send = (statements: readonly string[]) => Promise<unknown>;
 
-/** Settings that outlive the transaction, and must be restored before the connection returns to the pool. */
-interface SessionSettings {
-  readonly apply: string;
-  /** Restores them while the application can still send queries. */
-  readonly restore: readonly string[];
-  /** Restores them on a connection that nothing else uses. */
-  readonly reset: string;
-}
-
 /** The engine-specific steps of one fenced transaction. */
 export interface Statements {
-  /** Runs the fencing check. */
+  /** Runs the fencing check, which raises the stored token of each key to the holder's. */
   raise(send: Send): Promise<RaisedFences>;
+  /** Only on MySQL and MariaDB. */
   readonly session?: SessionSettings;
 }
 
@@ -76,8 +69,7 @@ export function createPostgresDialect(hasTransactionIds: boolean, usesTimeouts =
 }
 
 /**
- * A deadlock rolls the transaction back, and the server then runs further statements as if nothing had happened. The
- * session's settings put them into a read-only transaction, in which the open check fails.
+ * mysql.session.ts shows the statements of a whole transaction, from its start to the release of its connection.
  *
  * @param version The result of `SELECT version()`.
  */
@@ -97,7 +89,12 @@ export function createMysqlDialect(version: string, hasCompounds: boolean): Dial
   };
 }
 
-/** The fencing check has changed `row`, and a rollback undoes that change. */
+/**
+ * Each fencing check adds 1 to the column `raised` of its row, even if the token stays the same. A rollback undoes that,
+ * so the row shows whether the writes of the transaction still exist.
+ *
+ * @param row The row of `fence`, as the fencing check has left it.
+ */
 export function describeMysqlFences(table: string, fence: readonly FencingToken[], row: Row): RaisedFences {
   const hasChange = (result: unknown): boolean | undefined => {
     const written = readFence(row);
@@ -108,6 +105,7 @@ export function describeMysqlFences(table: string, fence: readonly FencingToken[
     return stored.token === written.token && stored.raised >= written.raised;
   };
   return {
+    // A read with FOR UPDATE, which fails in the read-only transaction that follows a deadlock.
     openCheck: buildMysqlRead(table, fence),
     isOpen: (result) => hasChange(result) === true,
     hasCommitted: async (query) => hasChange(await query(buildMysqlRead(table, fence, { locks: false }))),
@@ -117,46 +115,6 @@ export function describeMysqlFences(table: string, fence: readonly FencingToken[
 /** A missing row counts as lower than any stored one. */
 function readFence({ token = -1, raised = -1 }: Row): { token: bigint; raised: bigint } {
   return { token: BigInt(String(token)), raised: BigInt(String(raised)) };
-}
-
-/** A session variable of MySQL, and its value during a fenced transaction. */
-interface Setting {
-  readonly name: string;
-  readonly value: number;
-}
-
-function createMysqlSession(version: string, timeoutMs: number): SessionSettings {
-  const isMariadb = /mariadb/i.test(version);
-  const hasOldVariableName = isMariadb && /^(10|11\.0)\./.test(version);
-  const seconds = Math.max(1, Math.ceil(timeoutMs / 1000));
-  // The fencing check writes, so MariaDB's timeout for write transactions would take precedence.
-  const idleTimeouts = isMariadb ? ['idle_transaction_timeout', 'idle_write_transaction_timeout'] : ['wait_timeout'];
-  const timeouts = [...idleTimeouts, 'innodb_lock_wait_timeout'].map((name) => ({ name, value: seconds }));
-  const autocommit: Setting = { name: 'autocommit', value: 0 };
-  // Affects only later transactions. Should the session be used without being restored, writes fail instead of being lost.
-  const readOnly: Setting = { name: hasOldVariableName ? 'tx_read_only' : 'transaction_read_only', value: 1 };
-  const all = [...timeouts, autocommit, readOnly];
-  return {
-    apply: buildApply(all),
-    reset: buildRestore(all),
-    // The client accepts queries until its own COMMIT or ROLLBACK. The chained transaction keeps them read-only until then.
-    // Restoring autocommit would end it, so that comes first. MySQL cannot prepare START TRANSACTION.
-    restore: [buildRestore([...timeouts, autocommit]), 'ROLLBACK AND CHAIN', buildRestore([readOnly])],
-  };
-}
-
-/** Saves the session's value of each setting in a user variable, and then changes it. */
-function buildApply(settings: readonly Setting[]): string {
-  const assignments = settings.map(
-    ({ name, value }) => `@nestjs_locked_${name} = @@SESSION.${name}, SESSION ${name} = ${value}`,
-  );
-  return `SET ${assignments.join(', ')}`;
-}
-
-/** Puts back the values that the statement of {@link buildApply} has saved. */
-function buildRestore(settings: readonly Setting[]): string {
-  const assignments = settings.map(({ name }) => `SESSION ${name} = @nestjs_locked_${name}`);
-  return `SET ${assignments.join(', ')}`;
 }
 
 export function createUnsupportedError(cause?: unknown): LockUsageError {
