@@ -6,8 +6,3 @@ export * from './any.js';
 export declare const client: MongoClient;
 export declare const db: Db;
 export declare const connection: Connection;
-
-export class Item {
-  _id!: number;
-  stock!: number;
-}
