@@ -25,7 +25,14 @@ export type OuterPhase = 'running' | 'failing' | 'undoing joined methods' | 'clo
 
 /**
  * Whether and when the calling task has outlived the outer callback, while the transaction stays open only for
- * operations such as TypeORM's `save()`.
+ * operations such as TypeORM's `save()`. For example:
+ *
+ * 1. The callback starts a `save()` and a timer, awaits neither, and returns.
+ * 2. The transaction waits for the `save()`.
+ * 3. The timer calls the method: `before the call`.
+ *
+ * If the call comes first, and the callback returns while the call is being prepared or waits for its lock, that is
+ * `during the call`.
  */
 export type Outlived = 'no' | 'before the call' | 'during the call';
 
@@ -36,7 +43,7 @@ export interface CallFacts {
 }
 
 /**
- * - `join`: the call becomes a part of the outer transaction, and throws if that has failed.
+ * - `join`: the call shares the fate of the outer transaction. If that has failed, the call throws its error without running.
  * - `begin`: it gets its own transaction.
  * - `begin later`: it gets its own transaction once the outer one is settled.
  * - `refuse`: it throws, because its own transaction would be nested in the outer one.
@@ -74,6 +81,7 @@ export function decideCall({ fit, phase, outlived }: CallFacts): CallDecision {
       // The call may be the second half of what a joined method has begun. Joining makes it fail too.
       return isJoinable ? 'join' : 'begin';
     case 'closed':
+      // A later call, as from a timer that lives on, is independent work.
       return 'begin';
   }
 }

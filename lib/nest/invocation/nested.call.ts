@@ -77,6 +77,7 @@ export class NestedCall {
       const storeKeys = [keys].flat().map((key) => toStoreKey(settings.namespace, key));
       const dependsOnOuterLeases = isSameClient && !this.#hadOutlivedAtCall;
       const lost = dependsOnOuterLeases ? this.#findLostLease() : undefined;
+      // This rejects with the error of the lost lease.
       if (lost) return await refuseStep(lost);
       comparison = this.#compare(isSameClient, target, storeKeys);
       if (this.#decide(comparison.fit) === 'join') return await this.#join(storeKeys);
@@ -107,7 +108,12 @@ export class NestedCall {
     return this.#hasOutlivedCallback() ? 'during the call' : 'no';
   }
 
-  /** Whether the outer callback has ended, and its transaction waits only for operations that the caller is not in. */
+  /**
+   * Whether the outer callback has ended, and its transaction waits only for operations that the caller is not in.
+   *
+   * Once any method has joined, this is never so. The outer method evidently works through joined methods, and a late one
+   * may be the next step of their work, such as the credit after a debit. It must commit or fail with them.
+   */
   #hasOutlivedCallback(): boolean {
     const { outer } = this;
     return outer.state === 'draining' && !outer.parts.hasJoinedMethod && !outer.isInPart;
@@ -140,7 +146,7 @@ export class NestedCall {
     return outer.parts.join('method', this.name, () => outer.connection.runMethod(() => body(held)));
   }
 
-  /** Runs under the lock of a call that has not joined. It is too late for that, so `join` counts as `begin` here. */
+  /** Runs under the call's own lock. The outer transaction does not wait for this, so `join` counts as `begin` here. */
   async #beginOrRefuse({ fit, obstacle, belongsInside }: Comparison, held: LeaseOrSet): Promise<unknown> {
     const { outer, name } = this;
     const decision = this.#decide(fit);
@@ -152,7 +158,7 @@ export class NestedCall {
     const needsOutcomeOfBatch = outer.isBatch && !outer.acceptsParts;
     if (decision === 'begin later' || needsOutcomeOfBatch) await outer.waitUntilSettled();
     assertNotInFailedBatch(outer);
-    // A timer that records the failure looks the same as the slow half of the work, so this is never refused.
+    // The call may be a credit whose debit was rolled back, but also a timer that records the failure. So it only warns.
     if (belongsInside && outer.failure !== 'none')
       outer.warn('fencing-call-after-rollback', `left a task running that called ${name} ${AFTER_ROLLBACK}`);
     return await this.own.begin(this.call.body)(held);

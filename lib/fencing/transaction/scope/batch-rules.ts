@@ -1,6 +1,10 @@
 /*
  * A method with `batch` runs again after a rollback. Whatever its code had committed in a second transaction would then
- * be stored once per repeat. These checks keep that code from beginning one until its own run has committed.
+ * be stored once per repeat. There are two checks against that:
+ *
+ * - The strict one is for code that is about to begin an independent transaction. The run must have committed.
+ * - The lenient one is for work that can belong to an open run, such as a call that may join it. It refuses only once
+ *   the run has failed and stopped waiting, because the work would then get a transaction of its own.
  *
  * Each takes the innermost unit of work around the calling code, if there is one.
  */
@@ -20,14 +24,22 @@ interface EnclosingUnit {
   fail<E>(error: E): E;
 }
 
-/** @throws LockUsageError in the code of a run that has not committed. That run then cannot commit either. */
+/**
+ * The strict check.
+ *
+ * @throws LockUsageError in the code of a run that has not committed. That run then cannot commit either.
+ */
 export function assertNotInUncommittedBatch(unit: EnclosingUnit | undefined): void {
   if (!unit?.isBatch || !unit.isOwner) return;
   if (unit.state !== 'committed') throw unit.fail(createOwnCommitError(unit.method));
 }
 
-/** @throws LockUsageError in a task that a failed run has left running. The code of a run that is still open passes. */
+/**
+ * The lenient check.
+ *
+ * @throws LockUsageError in a task that a failed run has left running
+ */
 export function assertNotInFailedBatch(unit: EnclosingUnit | undefined): void {
-  if (!unit || unit.acceptsParts) return;
-  if (unit.failure !== 'none') assertNotInUncommittedBatch(unit);
+  const hasEndedInFailure = unit?.acceptsParts === false && unit.failure !== 'none';
+  if (hasEndedInFailure) assertNotInUncommittedBatch(unit);
 }

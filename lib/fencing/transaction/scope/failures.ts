@@ -50,14 +50,16 @@ export class Failures {
   }
 
   /**
-   * Like {@link assertNone}, for code that is about to start inside `ownSavepoints`. It ignores a failure inside the
-   * savepoint of other code, as long as that savepoint may still roll back.
+   * Like {@link assertNone}, for code that is about to start inside `ownSavepoints`. For example, a method has failed in
+   * the open savepoint A. Other code in A must not start. Code outside A may, because A can still roll back.
    */
   assertNoneAffects(ownSavepoints: Savepoints): void {
-    const mayBeUndoneByOthers = (savepoint: SavepointState): boolean =>
+    const isOpenElsewhere = (savepoint: SavepointState): boolean =>
       savepoint.state !== 'released' && !ownSavepoints.includes(savepoint);
-    const failure = this.#list.find(({ savepoints }) => !isUndone(savepoints) && !savepoints.some(mayBeUndoneByOthers));
-    if (failure) throw failure.error;
+    for (const { error, savepoints } of this.#list) {
+      const isHarmless = isUndone(savepoints) || savepoints.some(isOpenElsewhere);
+      if (!isHarmless) throw error;
+    }
   }
 
   /**

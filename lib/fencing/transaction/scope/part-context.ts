@@ -16,6 +16,10 @@ export interface MethodInTransaction {
 /** The transaction's callback, a joined method or a nested transaction, as the parent of the parts that it starts. */
 export class Parent {
   #turns: Turns | undefined;
+  /**
+   * The nested transactions that its code has open on a joined `pg` pool, where it sends BEGIN and COMMIT itself, as
+   * Drizzle does. They take no turn, so joined.pool.ts counts them here in order to warn about an overlap.
+   */
   #openBegins = 0;
 
   /** Whether one of its parts is running. */
@@ -29,7 +33,6 @@ export class Parent {
     return this.#turns;
   }
 
-  /** Counts a nested transaction that was begun with BEGIN on a joined pool. Such a part takes no turn. */
   onBeginOpened(): void {
     this.#openBegins++;
   }
@@ -43,12 +46,12 @@ export class Part {
   #isRunning = true;
 
   /**
-   * @param context Identifies the part's transaction.
+   * @param transaction Identifies the part's transaction.
    * @param asParent An operation has none, because the calls of its ORM subscribers belong to its caller.
    * @param call Set for a locked method.
    */
   constructor(
-    readonly context: object,
+    readonly transaction: PartContext,
     readonly asParent: Parent | undefined,
     readonly call: MethodInTransaction | undefined,
   ) {}
@@ -71,7 +74,7 @@ function listEnclosing(): readonly Part[] {
   return enclosingParts.getStore() ?? NO_PARTS;
 }
 
-/** Answers these questions for one transaction. */
+/** Finds the parts of one transaction around the calling code. */
 export class PartContext {
   /** Stands for the transaction's callback. */
   readonly #root = new Parent();
@@ -94,7 +97,7 @@ export class PartContext {
 
   /** The innermost joined method around the calling code, even if it has ended. */
   get joinedMethod(): MethodInTransaction | undefined {
-    return listEnclosing().findLast((part) => part.context === this && part.call !== undefined)?.call;
+    return listEnclosing().findLast((part) => part.transaction === this && part.call !== undefined)?.call;
   }
 
   /** Runs `work` inside `part`. It drops the parts that have ended, so that a chain of timers does not collect them. */
@@ -104,6 +107,6 @@ export class PartContext {
   }
 
   #isOwnAndRunning(part: Part): boolean {
-    return part.context === this && part.isRunning;
+    return part.transaction === this && part.isRunning;
   }
 }

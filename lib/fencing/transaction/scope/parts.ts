@@ -6,7 +6,8 @@
  * - an `operation`: a call of an ORM, such as TypeORM's `save()`.
  *
  * COMMIT and ROLLBACK wait for the parts, whose remaining queries would otherwise run on the pool. A part that fails has
- * left half its writes in the transaction, so it prevents the commit.
+ * left half its writes in the transaction, so it prevents the commit. Operations are the exception: like a query, one may
+ * start after a failure, and the application may catch its error.
  *
  * {@link Parts.join} runs a part. A caller wraps that in {@link Parts.inTurn} if the part must not overlap with others.
  */
@@ -82,6 +83,7 @@ export class Parts {
       failures.assertNoneAffects(connection.listSavepoints());
       this.#assertAccepted();
       this.#stall.recordProgress();
+      // The waits of many parts add up, and the server would end the transaction as idle.
       if (hasToWait && this.#needsPing()) await connection.ping();
       return await work();
     } finally {
@@ -179,8 +181,11 @@ export class Parts {
         `A nested transaction rolled back while ${name} was still running. Await that call first.`,
       );
     this.#assertAccepted();
-    // The next queries of such a caller run on the pool, so this is the last chance to stop it.
-    if (this.#hasCallerOutlivedCallback()) this.transaction.failures.assertNone();
+    const { lifeCycle, failures } = this.transaction;
+    // If the caller is a task that the callback has left running, its next queries run on the pool. This is the last
+    // chance to stop it.
+    const isCallerLeftRunning = lifeCycle.state === 'draining' && !this.context.isInPart;
+    if (isCallerLeftRunning) failures.assertNone();
   }
 
   #recordFailure(kind: PartKind, name: string, cause: unknown, savepointsAtStart: readonly SavepointState[]): void {
@@ -191,10 +196,5 @@ export class Parts {
     // Only a savepoint that has enclosed the part from its start to its end can undo it.
     const enclosing = connection.listSavepoints().filter((savepoint) => savepointsAtStart.includes(savepoint));
     failures.addThrown(name, cause, enclosing);
-  }
-
-  /** Whether the calling code is a task that neither the callback nor a running part encloses any longer. */
-  #hasCallerOutlivedCallback(): boolean {
-    return this.transaction.lifeCycle.state === 'draining' && !this.context.isInPart;
   }
 }

@@ -12,8 +12,8 @@ export type QuerySender =
   | 'part'
   /** An event handler that nobody waits for, and that works independently. */
   | 'handler'
-  /** Such a handler that has joined one of the transaction's leases, and so relies on its protection. */
-  | 'joined handler';
+  /** Such a handler that has reentered one of the transaction's leases, and so relies on its protection. */
+  | 'reentrant handler';
 
 export interface QueryFacts {
   readonly isWrite: boolean;
@@ -22,7 +22,11 @@ export interface QueryFacts {
   /** Whether the transaction itself has written. */
   readonly hasWritten: boolean;
   readonly failure: FailureAge;
-  /** Whether the write would have joined the open transaction, or may be the other half of a refused write. */
+  /**
+   * Whether a write after the callback's end was probably meant for the transaction. That is so if it would have joined
+   * while the transaction was open. It is also so once `strict` has refused a write: of a debit and a credit in
+   * `Promise.all()`, the first is refused and ends the callback, and the second must not be stored alone.
+   */
   readonly belongedInside: boolean;
   /** Whether the method has `batch`, so that it may run again after a rollback. */
   readonly isBatch?: boolean;
@@ -45,12 +49,12 @@ export function decideQuery(facts: QueryFacts): QueryDecision {
   if (state === 'committed') return 'allow';
   if (!isWrite) return decideRead(facts);
   if (sender === 'handler') return 'allow';
-  const isInTransactionCode = state === 'open' || sender === 'part';
-  return isInTransactionCode ? 'report bypass' : decideLateWrite(facts);
+  const isDuringTransaction = state === 'open' || sender === 'part';
+  return isDuringTransaction ? 'report bypass' : decideLateWrite(facts);
 }
 
 function decideRead({ sender, state, hasWritten }: QueryFacts): QueryDecision {
-  const isHandler = sender === 'handler' || sender === 'joined handler';
+  const isHandler = sender === 'handler' || sender === 'reentrant handler';
   const hasUncommittedWrites = hasWritten && state !== 'rolled back';
   return isHandler && hasUncommittedWrites ? 'report stale read' : 'allow';
 }

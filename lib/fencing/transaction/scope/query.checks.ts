@@ -29,6 +29,7 @@ const refusedUnits = new WeakSet<UnitOfWork>();
 export function checkQueryInside(unit: UnitOfWork, isWrite: boolean): void {
   if (unit.isSettled) return;
   if (isWrite) unit.connection.recordWrite();
+  // If the query loads a cache, its result may have uncommitted data, which must not be shared.
   if (unit.connection.hasWritten) recordLoadSource(unit);
   if (isWrite && holdsInnerLock(unit)) reportMistake(unit, 'fencing-inner-lock', INNER_LOCK);
 }
@@ -50,7 +51,9 @@ export function checkQueryOutside(
   const { hasWritten } = unit.connection;
   if (isWrite && state !== 'committed') unit.assertInTime();
   const sender = identifySender(unit);
-  const belongedInside = unit.target?.joinRepositories !== false || refusedUnits.has(unit);
+  // Of the clients whose queries are checked here, only TypeORM can be set not to join.
+  const joinsQueries = unit.target?.joinRepositories !== false;
+  const belongedInside = joinsQueries || refusedUnits.has(unit);
   switch (decideQuery({ isWrite, sender, state, hasWritten, failure, belongedInside, isBatch })) {
     case 'allow':
       break;
@@ -58,7 +61,7 @@ export function checkQueryOutside(
       reportMistake(unit, 'fencing-handler-read', HANDLER_READ);
       break;
     case 'report bypass':
-      if (sender === 'joined handler') reportMistake(unit, 'fencing-handler-write', HANDLER_BYPASS);
+      if (sender === 'reentrant handler') reportMistake(unit, 'fencing-handler-write', HANDLER_BYPASS);
       else reportMistake(unit, id, bypass);
       break;
     case 'report write after rollback':
@@ -75,8 +78,8 @@ export function checkQueryOutside(
 
 function identifySender(unit: UnitOfWork): QuerySender {
   if (unit.isOwner) return unit.isInPart ? 'part' : 'owner';
-  const hasJoinedLease = listLeases(unit.leases).some(isInsideReentrantCall);
-  return hasJoinedLease ? 'joined handler' : 'handler';
+  const hasReenteredLease = listLeases(unit.leases).some(isInsideReentrantCall);
+  return hasReenteredLease ? 'reentrant handler' : 'handler';
 }
 
 /** @param problem The rest of a sentence whose subject is the method. */
@@ -85,7 +88,11 @@ export function reportMistake(unit: UnitOfWork, id: WarningId, problem: string):
   unit.warn(id, problem);
 }
 
-/** @throws LockUsageError if the Locker of the transaction refuses the mistake. The transaction then cannot commit. */
+/**
+ * A method with `batch` is always strict about an unsafe mistake.
+ *
+ * @throws LockUsageError if the mistake is refused. The transaction then cannot commit.
+ */
 export function refuseIfStrict(unit: UnitOfWork | undefined, id: WarningId, message: string): void {
   if (unit?.isBatch && WARNINGS[id] === 'error')
     throw unit.fail(
@@ -101,6 +108,7 @@ export function refuseIfStrict(unit: UnitOfWork | undefined, id: WarningId, mess
 function holdsInnerLock({ leases }: UnitOfWork): boolean {
   for (let held = getLeaseScope(); held && held !== leases; held = held.outer) {
     const own = held.leases.find((lease) => lease.isLive && !lease.isReentrant && lease.mode === 'exclusive');
+    // A scope that is not nested in that of BEGIN can still list one of its leases.
     if (own && own.settings.role !== 'cache') return !listLeases(leases).includes(own);
   }
   return false;
