@@ -1,13 +1,20 @@
-// Runs the examples of the guide to environments and microservices. Redis is both the lock backend and the transport.
+// Runs the examples of the guide to environments and microservices. Redis has the locks and the events, and requests use TCP.
 import { execFile } from 'node:child_process';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import type { AddressInfo, Server } from 'node:net';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { jest } from '@jest/globals';
 import { Controller, type DynamicModule, Module, Param, Post, type Provider, type Type } from '@nestjs/common';
 import { ConfigModule } from '@nestjs/config';
 import { APP_FILTER, NestFactory } from '@nestjs/core';
-import { type ClientProxy, ClientProxyFactory, type RedisOptions, Transport } from '@nestjs/microservices';
+import {
+  type ClientProxy,
+  ClientProxyFactory,
+  type RedisOptions,
+  type TcpOptions,
+  Transport,
+} from '@nestjs/microservices';
 import { type Lease, LockService } from 'nestjs-locked';
 import { lastValueFrom } from 'rxjs';
 import ts from 'typescript';
@@ -20,7 +27,7 @@ const PAGE = 'docs/guides/environments.md';
 const [application = ''] = await readCodeBlocks(PAGE, 'Environments and microservices');
 const [billing = ''] = await readCodeBlocks(PAGE, 'Namespaces');
 const [controller = ''] = await readCodeBlocks(PAGE, 'Lock a message handler');
-const [filter = ''] = await readCodeBlocks(PAGE, 'Pass lock errors through a gateway');
+const [requestHandler = '', filter = ''] = await readCodeBlocks(PAGE, 'Pass lock errors through a gateway');
 const [method = ''] = await readCodeBlocks(PAGE, 'Values from `.env` in a decorator');
 const shipping = replacePassage(billing, 'billing-', 'shipping-');
 
@@ -34,18 +41,22 @@ let client: ClientProxy;
 /** How many calls of `onPaid()` have returned, in all services. */
 let deliveries = 0;
 
-/** Starts an instance of a service that has the page's controller, and this configuration of LockModule. */
-async function startService(configuration: string, environment = 'production'): Promise<LockService> {
+async function createServiceModule(configuration: string, environment: string, controllerType: Type): Promise<Type> {
   process.env['APP_ENV'] = environment;
   const { lockModule } = await importCode<{ lockModule: DynamicModule }>(`
     import { ConfigService } from '@nestjs/config';
     import { LockModule } from 'nestjs-locked';
     export const lockModule = ${configuration}`);
-  const { OrdersController } = await importCode<{ OrdersController: Type }>(controller);
 
-  @Module({ imports: [ConfigModule.forRoot({ isGlobal: true }), lockModule], controllers: [OrdersController] })
+  @Module({ imports: [ConfigModule.forRoot({ isGlobal: true }), lockModule], controllers: [controllerType] })
   class ServiceModule {}
+  return ServiceModule;
+}
 
+/** Starts an instance of a service that has the page's event handler, and this configuration of LockModule. */
+async function startService(configuration: string, environment = 'production'): Promise<LockService> {
+  const { OrdersController } = await importCode<{ OrdersController: Type }>(controller);
+  const ServiceModule = await createServiceModule(configuration, environment, OrdersController);
   const app = await NestFactory.createMicroservice<RedisOptions>(ServiceModule, { ...transport, ...QUIET });
   apps.push(app);
   const locks = app.get(LockService);
@@ -163,11 +174,26 @@ describe('namespaces', () => {
 });
 
 describe('a gateway', () => {
+  let workerClient: ClientProxy;
+
+  async function startWorker(): Promise<LockService> {
+    const { CancellationsController } = await importCode<{ CancellationsController: Type }>(requestHandler);
+    const module = await createServiceModule(billing, 'production', CancellationsController);
+    const host = '127.0.0.1';
+    const app = await NestFactory.createMicroservice<TcpOptions>(module, { options: { host, port: 0 }, ...QUIET });
+    apps.push(app);
+    await app.listen();
+    const { port } = app.unwrap<Server>().address() as AddressInfo;
+    workerClient = ClientProxyFactory.create({ transport: Transport.TCP, options: { host, port } });
+    apps.push({ close: async () => void (await workerClient.close()) });
+    return app.get(LockService);
+  }
+
   @Controller('orders')
   class GatewayController {
     @Post(':id/cancellation')
     cancel(@Param('id') id: string): Promise<string> {
-      return lastValueFrom(client.send<string>('order.cancel', { id }));
+      return lastValueFrom(workerClient.send<string>('order.cancel', { id }));
     }
   }
 
@@ -183,7 +209,7 @@ describe('a gateway', () => {
   }
 
   it("answers a worker's LOCK_BUSY with 500 without the filter", async () => {
-    const worker = await startService(billing);
+    const worker = await startWorker();
     const cancel = await startGateway([]);
     await holdOrder(worker.on('shared'));
     expect((await cancel('7')).status).toBe(500);
@@ -191,7 +217,7 @@ describe('a gateway', () => {
 
   it('answers it with 409 with the filter, which leaves other outcomes alone', async () => {
     const { WorkerErrorFilter } = await importCode<{ WorkerErrorFilter: Type }>(filter);
-    const worker = await startService(billing);
+    const worker = await startWorker();
     const cancel = await startGateway([{ provide: APP_FILTER, useClass: WorkerErrorFilter }]);
     await holdOrder(worker.on('shared'));
 

@@ -108,7 +108,7 @@ export function refuseIfStrict(unit: UnitOfWork | undefined, id: WarningId, mess
 function holdsInnerLock({ leases }: UnitOfWork): boolean {
   for (let held = getLeaseScope(); held && held !== leases; held = held.outer) {
     const own = held.leases.find((lease) => lease.isLive && !lease.isReentrant && lease.mode === 'exclusive');
-    // A scope that is not nested in that of BEGIN can still list one of its leases.
+    // The loop misses the scope of BEGIN if the query comes from outside it, so the lease may still be an older one.
     if (own && own.settings.role !== 'cache') return !listLeases(leases).includes(own);
   }
   return false;
