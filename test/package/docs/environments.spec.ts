@@ -185,7 +185,7 @@ describe('a gateway', () => {
     await app.listen();
     const { port } = app.unwrap<Server>().address() as AddressInfo;
     workerClient = ClientProxyFactory.create({ transport: Transport.TCP, options: { host, port } });
-    apps.push({ close: async () => void (await workerClient.close()) });
+    apps.push({ close: () => Promise.resolve(workerClient.close()) });
     return app.get(LockService);
   }
 

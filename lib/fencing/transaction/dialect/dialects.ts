@@ -31,7 +31,10 @@ export interface RaisedFences {
   /** The statement of the open check. It fails, or `isOpen` rejects its result, if the transaction has ended. */
   readonly openCheck: string;
   isOpen(result: unknown): boolean;
-  /** Asks after COMMIT whether it took effect. Returns `undefined` if the database no longer shows that. */
+  /**
+   * Asks after COMMIT whether it took effect. On MySQL, it returns `undefined` if the fence row no longer shows that. On
+   * PostgreSQL, it returns `true` unless the server reports the transaction as aborted.
+   */
   hasCommitted(query: Query): Promise<boolean | undefined>;
 }
 

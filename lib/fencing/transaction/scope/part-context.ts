@@ -95,7 +95,7 @@ export class PartContext {
     return innermost?.asParent ?? this.#root;
   }
 
-  /** The innermost joined method around the calling code, even if it has ended. */
+  /** The innermost joined method around the calling code. One that has ended counts until {@link enter} drops it. */
   get joinedMethod(): MethodInTransaction | undefined {
     return listEnclosing().findLast((part) => part.transaction === this && part.call !== undefined)?.call;
   }

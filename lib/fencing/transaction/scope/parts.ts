@@ -7,7 +7,7 @@
  *
  * COMMIT and ROLLBACK wait for the parts, whose remaining queries would otherwise run on the pool. A part that fails has
  * left half its writes in the transaction, so it prevents the commit. Operations are the exception: like a query, one may
- * start after a failure, and the application may catch its error.
+ * start after a failure, and the callback or a running part may catch its error.
  *
  * {@link Parts.join} runs a part. A caller wraps that in {@link Parts.inTurn} if the part must not overlap with others.
  */

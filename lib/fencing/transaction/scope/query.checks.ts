@@ -1,5 +1,5 @@
-// The mistakes that show in the queries around a fenced transaction. Each causes one warning per method. With `strict`,
-// these functions throw every time instead, which the caller must turn into the query's rejection.
+// The mistakes that show in the queries around a fenced transaction. Each causes one warning per method. With `strict`
+// or `batch`, a reported mistake throws every time instead, which the caller must turn into the query's rejection.
 
 import { LockUsageError } from '../../../core/contract/errors.js';
 import { getLeaseScope, isInsideReentrantCall, listLeases } from '../../../core/lease/current-lease.js';
@@ -108,7 +108,7 @@ export function refuseIfStrict(unit: UnitOfWork | undefined, id: WarningId, mess
 function holdsInnerLock({ leases }: UnitOfWork): boolean {
   for (let held = getLeaseScope(); held && held !== leases; held = held.outer) {
     const own = held.leases.find((lease) => lease.isLive && !lease.isReentrant && lease.mode === 'exclusive');
-    // The loop misses the scope of BEGIN if the query comes from outside it, so the lease may still be an older one.
+    // If an outer holder has sent the query, the loop never meets the scope of BEGIN, and finds that holder's older lease.
     if (own && own.settings.role !== 'cache') return !listLeases(leases).includes(own);
   }
   return false;
