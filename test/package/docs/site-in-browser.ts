@@ -126,7 +126,7 @@ export function describeSiteInBrowser(folder: string, base: string): void {
         await search(page, 'timeout');
         await saveScreenshot(page, `search-${width}`);
         await page.keyboard.press('Enter');
-        await page.getByRole('heading', { level: 1, name: 'Busy locks' }).waitFor();
+        await page.getByRole('heading', { level: 1, name: 'Busy, lost and unavailable' }).waitFor();
       },
       120_000,
     );
