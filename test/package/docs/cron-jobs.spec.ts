@@ -4,9 +4,13 @@ import type { INestApplicationContext, Type } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { SchedulerRegistry } from '@nestjs/schedule';
 import { until } from '../../integration/nest/support.js';
+import { allowWarnings } from '../../support/allow-warnings.js';
 import { readCodeBlocks } from '../../support/manual.js';
 import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { importCode, replacePassage } from './import-example.js';
+
+// The cron package prints this if its process is delayed while it schedules a tick.
+allowWarnings(/^\[Cron\] Missed execution deadline/);
 
 interface Example {
   readonly AppModule: Type;

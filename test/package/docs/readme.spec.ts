@@ -9,10 +9,14 @@ import { LockService } from 'nestjs-locked';
 import { lastValueFrom } from 'rxjs';
 import { Gate } from '../../integration/nest/gate.js';
 import { callWhileHeldAndFree, until } from '../../integration/nest/support.js';
+import { allowWarnings } from '../../support/allow-warnings.js';
 import { readCodeBlocks } from '../../support/manual.js';
 import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { APPLICATION_CODE, setTimeout, settleUntil, shipOrder } from './application-code.js';
 import { importExample } from './import-example.js';
+
+// The cron package prints this if its process is delayed while it schedules a tick.
+allowWarnings(/^\[Cron\] Missed execution deadline/);
 
 const QUICK_START = 'docs/guides/quick-start.md';
 
