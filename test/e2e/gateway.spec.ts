@@ -127,7 +127,8 @@ describe("the sample's gateway", () => {
   });
 
   it('refuses at once if one worker is silent and the other is full', async () => {
-    const [silent, full] = [await addWorker(), await addWorker()];
+    const silent = await addWorker();
+    const full = await addWorker();
     const stuck = sendOrders(1);
     await silent.untilReceived(1);
     jest.advanceTimersByTime(PROBE_AFTER_MS);

@@ -38,7 +38,7 @@ describe('the turns of a waiting room', () => {
     expect(admitted).toEqual(range(2 * ORDERS_PER_TURN));
   });
 
-  it('go to new connections first, but not for ever', async () => {
+  it('go to new connections first, but not forever', async () => {
     const { room, admitted } = fillRoom(1);
     for (let turn = 0; turn <= MAX_SKIPPED_TURNS; turn++) {
       expect(admitted).toEqual([]);

@@ -14,7 +14,7 @@ export interface ShopOptions extends Urls {
 
 export type Shop = Record<'sell' | 'read', (id: number) => Promise<unknown>>;
 
-/** The body of `sell()` in docs/guides/database-writes.md. */
+/** The body of `sell()` in docs/guides/database-writes.md, without its `afterCommit()`. */
 async function sellItem(items: Repository<Item>, id: number): Promise<void> {
   const item = await items.findOneBy({ id });
   if (item?.id !== id) throw new NotFoundException();

@@ -92,7 +92,8 @@ describe('a gateway with frozen workers', () => {
     async () => {
       first.freeze();
       second.freeze();
-      const [toFirst, toSecond] = [buy(), buy()];
+      const toFirst = buy();
+      const toSecond = buy();
       jest.advanceTimersByTime(PROBE_AFTER_MS);
 
       const later = [buy(), buy()];
