@@ -2,6 +2,7 @@
 // It uses the version of the package that its location resolves.
 import 'reflect-metadata';
 import { subscribe } from 'node:diagnostics_channel';
+import { appendFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Catch, Controller, Module, UseFilters, UseGuards, UseInterceptors } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
@@ -9,8 +10,10 @@ import { Ctx, EventPattern, MessagePattern, Payload, Transport } from '@nestjs/m
 import { Locked, LockError, LockModule, UseLock } from 'nestjs-locked';
 import { catchError, of, retry, tap, throwError, timeout } from 'rxjs';
 
+const REPORTS_FD = 3;
+
 const config = JSON.parse(process.argv[2]);
-const report = (type, details) => process.send({ type, ...details });
+const report = (type, details) => appendFileSync(REPORTS_FD, `${JSON.stringify({ type, ...details })}\n`);
 const isManualAck = config.options.noAck === false;
 
 process.once('disconnect', () => process.exit(1));

@@ -1,6 +1,8 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import type { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type LockModuleOptions, Locker } from 'nestjs-locked';
 import { redis } from 'nestjs-locked/redis';
@@ -17,6 +19,11 @@ export const TEST_TIMEOUT_MS = 180_000;
 export const DROPPED_LINE = /^Orders.handle: (\d+) messages? dropped/;
 /** Consumers that report nothing for this long have stalled. */
 const STALL_MS = 45_000;
+/**
+ * Consumers write their events to this pipe synchronously, as lines of JSON. `process.send()` would queue a burst in the
+ * consumer, and lose it when NestJS ends the process after a shutdown.
+ */
+const REPORTS_FD = 3;
 
 export interface Order {
   readonly id: number;
@@ -82,11 +89,11 @@ export class Fleet {
     const module = { backend: this.proxy.url, namespace: this.namespace, ...config.module };
     const script = config.transport === 'BULLMQ' ? WORKER_SCRIPT : CONSUMER_SCRIPT;
     for (let i = 0; i < count; i++) {
-      const child = fork(join(folder, script), [JSON.stringify({ ...config, module })], { execArgv: [] });
-      child.on('message', ({ type, ...details }: { type: keyof Events }) => {
-        ((this.#events[type] ??= []) as object[]).push(details);
-        this.#changes.emit('change');
+      const child = fork(join(folder, script), [JSON.stringify({ ...config, module })], {
+        execArgv: [],
+        stdio: ['inherit', 'inherit', 'inherit', 'pipe', 'ipc'],
       });
+      createInterface(child.stdio[REPORTS_FD] as Readable).on('line', (line) => this.#record(line));
       this.#processes.push(child);
     }
     await this.waitFor('ready', this.#processes.length);
@@ -156,6 +163,12 @@ export class Fleet {
     await this.stop('SIGKILL');
     await this.locks.close({ drain: 0 });
     await this.proxy.close();
+  }
+
+  #record(line: string): void {
+    const { type, ...details } = JSON.parse(line) as { type: keyof Events };
+    ((this.#events[type] ??= []) as object[]).push(details);
+    this.#changes.emit('change');
   }
 }
 

@@ -1,13 +1,16 @@
 // A NestJS application with one locked BullMQ processor. Like consumer.child.mjs, it reports its events to fleet.ts.
 import 'reflect-metadata';
+import { appendFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BullModule, Processor, WorkerHost } from '@nestjs/bullmq';
 import { Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { Locked, LockModule, postponeWhenBusy } from 'nestjs-locked';
 
+const REPORTS_FD = 3;
+
 const { pattern: name, options, module } = JSON.parse(process.argv[2]);
-const report = (type, details) => process.send({ type, ...details });
+const report = (type, details) => appendFileSync(REPORTS_FD, `${JSON.stringify({ type, ...details })}\n`);
 const now = () => Number(process.hrtime.bigint() / 1000n);
 
 process.once('disconnect', () => process.exit(1));
