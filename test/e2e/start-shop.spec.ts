@@ -1,9 +1,12 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { text as readText } from 'node:stream/consumers';
 import request from 'supertest';
+import { MAX_WAITING } from '../../sample-app/src/gateway/waiting-room.js';
 import { runNode } from '../support/processes/run-node.js';
 import { firstInQuickRun } from '../support/rounds.js';
 import { startRedis } from '../support/servers/redis-server.js';
@@ -56,7 +59,7 @@ describe('npm run start:shop', () => {
       closed.then(() => onExit(new Error(`The shop has exited:\n${output}`)), onExit);
     });
     const post = (order: object | string) => request(url).post('/orders').type('json').send(order);
-    return { body, post, stop };
+    return { url, body, post, stop };
   }
 
   async function startStorage(database: 'sqlite' | 'postgres' | 'mariadb', locks: 'default' | 'redis') {
@@ -101,6 +104,22 @@ describe('npm run start:shop', () => {
       const restarted = await startShop(env);
       await restarted.post({ requestId: 'c', buyer: 'second-buyer', sku: 'lamp' }).expect(409, /sold out/);
       await restarted.post(restarted.body).expect(201);
+    },
+    TIMEOUT_MS,
+  );
+
+  it(
+    'refuses an order that finds the waiting room full',
+    async () => {
+      const { url } = await startShop(await startStorage('sqlite', 'default'));
+      const emptyOrder = (connection: string) =>
+        `POST /orders HTTP/1.1\r\nHost: shop\r\nConnection: ${connection}\r\n\r\n`;
+      // The shop reads these pipelined requests in one turn, so all of them arrive before the first is admitted.
+      const buyer = connect(Number(new URL(url).port), '127.0.0.1');
+      buyer.write(emptyOrder('keep-alive').repeat(MAX_WAITING) + emptyOrder('close'));
+
+      const statuses = (await readText(buyer)).match(/(?<=HTTP\/1\.1 )\d+/g);
+      expect(statuses).toEqual([...Array<string>(MAX_WAITING).fill('400'), '503']);
     },
     TIMEOUT_MS,
   );
