@@ -7,7 +7,8 @@ import { compileKey, validateKeyFunctionResult } from '../../../lib/keys/index.j
 import { allowWarnings } from '../../support/allow-warnings.js';
 import { propertyRuns } from '../../support/rounds.js';
 
-allowWarnings(/^NESTJS_LOCKED_KEY .* a value is probably missing/);
+// Random text can look like a missing value or a placeholder.
+allowWarnings(/^NESTJS_LOCKED_KEY .* (a value is probably missing|looks like a template)/);
 
 interface Order {
   readonly id: string;
