@@ -20,7 +20,27 @@ const LOSE_MARKER = 'lose-reply:';
 /** Whether this is only MySQL's reply to a PREPARE, a packet of 12 bytes. Prisma's COMMIT has then not run yet. */
 const isPrepared = (reply: Buffer): boolean => reply.length === 16 && reply.readUIntLE(0, 3) === 12;
 
+/** The `lsid` field of a MongoDB command, whose value is a document of 30 bytes. */
+const SESSION_ID = /lsid\0.{30}/s;
+
+/** MongoDB's driver can send each command of a transaction on another connection, so this follows the session. */
+function loseMarkedMongodbCommit(onLost: () => void): Toxic {
+  let markedSession: string | undefined;
+  return lostReplies({
+    matches(request) {
+      const command = request.toString('latin1');
+      const session = SESSION_ID.exec(command)?.[0];
+      if (command.includes(LOSE_MARKER)) markedSession = session;
+      return session !== undefined && session === markedSession && command.includes('commitTransaction');
+    },
+    // The driver repeats the commit, and other transactions reuse the session.
+    times: 1,
+    onLost,
+  });
+}
+
 function loseMarkedCommits(url: string, onLost: () => void): Toxic {
+  if (url.startsWith('mongodb:')) return loseMarkedMongodbCommit(onLost);
   // Postgres.js prepares its COMMIT, so only the reply has that word.
   const isPostgres = url.startsWith('postgres:');
   return () => {
@@ -28,7 +48,7 @@ function loseMarkedCommits(url: string, onLost: () => void): Toxic {
     return lostReplies({
       matches(request) {
         isMarked ||= request.includes(LOSE_MARKER);
-        return isMarked && (isPostgres || /\bCOMMIT\b|commitTransaction/.test(request.toString('latin1')));
+        return isMarked && (isPostgres || /\bCOMMIT\b/.test(request.toString('latin1')));
       },
       isReply: (reply) => (isPostgres ? reply.includes('COMMIT\0') : !isPrepared(reply)),
       onLost,
