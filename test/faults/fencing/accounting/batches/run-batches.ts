@@ -23,7 +23,7 @@ const isPrepared = (reply: Buffer): boolean => reply.length === 16 && reply.read
 /** The `lsid` field of a MongoDB command, whose value is a document of 30 bytes. */
 const SESSION_ID = /lsid\0.{30}/s;
 
-/** MongoDB's driver can send each command of a transaction on another connection, so this follows the session. */
+/** MongoDB's driver can send a transaction's commands on different connections, so this follows the session. */
 function loseMarkedMongodbCommit(onLost: () => void): Toxic {
   let markedSession: string | undefined;
   return lostReplies({
