@@ -19,7 +19,7 @@ export interface SaleTotals {
 export class SaleAdmin {
   constructor(private readonly manager: EntityManager) {}
 
-  @Locked('sku:<sku>', { transaction: true })
+  @Locked('sku:<sku>', { transaction: true, maxHold: '30s' })
   async createStock(sku: string, remaining: number): Promise<void> {
     await this.manager.insert(Stock, { sku, remaining });
   }

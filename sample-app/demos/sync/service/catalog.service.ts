@@ -14,7 +14,7 @@ export class CatalogService {
   }
 
   /** Takes the exclusive lock. The rebuild waits for the current readers, and new readers wait for the rebuild. */
-  @Locked('catalog', { transaction: true })
+  @Locked('catalog', { transaction: true, maxHold: '30s' })
   async rebuild(revision: number): Promise<void> {
     await this.products.rebuild(revision);
   }
