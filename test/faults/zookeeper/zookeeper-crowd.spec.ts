@@ -33,6 +33,8 @@ describe(`F60: zookeeper: 100 waiters on each of ${KEYS.length} keys`, () => {
     const held = await Promise.all(KEYS.map((key) => holder.acquire(key, OPTIONS)));
     const victim = await fixture.contender();
     await Promise.all(KEYS.map((key) => victim.startLocalWaiters(key, CALLERS.killed, OPTIONS)));
+    // The victim must queue first. Otherwise the survivor finishes before the victim's znodes expire with its session.
+    for (const key of KEYS) await fixture.untilQueued(key, 2);
     let [served, aborted] = [0, 0];
     const waiting = KEYS.flatMap((key) => {
       const controller = new AbortController();
