@@ -204,6 +204,22 @@ export const DESCRIPTIONS = {
     'nestjs-locked relies on …',
     'Another package or Node has changed its internals, so event handlers share a lease, jobs lose their locks at shutdown, or a cancelled download keeps its lock. Upgrade this package.',
   ],
+  'module-late-subscription': [
+    'The Observable of … runs under a new lease',
+    "Another caller may have held the key since the method's checks. [Subscribe once](decorators.md#a-promise-of-an-observable), as soon as the Promise resolves. To retry, call the method again.",
+  ],
+  'module-unfinished-result': [
+    'The lock on … does not cover …',
+    'The work [continues after the release](decorators.md#promises-observables-and-streams). Finish it before you return. If it needs no lock, create it outside the locked code.',
+  ],
+  'module-observable-argument': [
+    'These locked methods receive an Observable',
+    'They can miss values while they wait for the lock. [Collect the values first](decorators.md#an-observable-as-an-argument), and pass them to a locked method.',
+  ],
+  'module-reply-before-commit': [
+    'These handlers have @Res() and `transaction`',
+    'The client can get a success for a transaction that is then rolled back. Return the result, with `@Res({ passthrough: true })` for headers, or move `@Locked` to a service and reply after the call.',
+  ],
   'module-batch-under-lock': [
     'Calls of … cannot share a run',
     'Ten calls of a method with `batch` are waiting for one key while their callers hold other locks, so [each runs alone](batch.md#which-calls-share-a-run). Call the method before or after the other lock.',

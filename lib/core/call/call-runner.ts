@@ -9,8 +9,10 @@ import { runInRootContext } from '../async-context/root-context.js';
 import { type Acquirer, isKeyList } from './acquirer.js';
 import type { CallList } from './call-list.js';
 import { createLostError, handleRefusal, releaseAll } from './call-outcome.js';
+import { waitForNestedOffers, waitForOffers } from './lease-offers.js';
 import { hasStaleLease, prepareRetry } from './stale-lease-retry.js';
 import { UnawaitedJoinDetector } from './unawaited-join.js';
+import { checkResult } from './unfinished-result.js';
 
 type Work = (held: Lease | LeaseSet) => unknown;
 
@@ -34,6 +36,8 @@ export class CallRunner {
    * use up a lease again.
    */
   async run(keys: string | readonly string[], settings: Settings, work?: Work): Promise<unknown> {
+    const offers = settings.waitMs === 0 ? waitForOffers(keys) : undefined;
+    if (offers) await offers;
     const call = this.calls.start(work ? 'callback' : 'manual', settings);
     let leases: InternalLease[];
     try {
@@ -69,13 +73,20 @@ export class CallRunner {
       // The loss probably caused the error, which the holder may catch.
       for (const lease of leases) if (lease.isReentrant && lease.detectLoss()) lease.onStepRefused();
       // The callback's error takes precedence over a lost lease or a failed release.
-      await releaseAll(leases, settings);
+      await release(leases, settings);
       throw error;
     }
-    const lost = await releaseAll(leases, settings);
+    checkResult(result, leases, work);
+    const lost = await release(leases, settings);
     if (lost && settings.onLost === 'throw') throw createLostError(lost, result);
     return result;
   }
+}
+
+/** @returns a lease that was lost before its release, if any */
+function release(leases: readonly InternalLease[], settings: Settings): Promise<InternalLease | undefined> {
+  const offers = waitForNestedOffers(leases);
+  return offers ? offers.then(() => releaseAll(leases, settings)) : releaseAll(leases, settings);
 }
 
 /** Returns a Lease for a single key, and a LeaseSet for an array of keys, even if the array has only one element. */

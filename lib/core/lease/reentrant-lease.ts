@@ -112,6 +112,10 @@ class ReentrantLease extends BaseLease {
     return this.ended ? undefined : this.#outer.verify();
   }
 
+  restartMaxHold(): void {
+    // The limit belongs to the outer lease.
+  }
+
   onStepRefused(stale?: StaleTokenError): LockLostError | StaleTokenError {
     return this.#outer.onStepRefused(stale);
   }

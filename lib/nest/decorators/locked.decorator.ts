@@ -66,8 +66,8 @@ export function Locked(
  * the method's arguments with `formatKey`.
  *
  * If the method returns an Observable, each subscription acquires the lock. Declare the return type as `Observable<T>`,
- * and import `Observable` as a value, not with `import type`. If the method returns a stream, the lock is held until
- * the stream ends.
+ * and import `Observable` as a value, not with `import type`. If a Promise resolves to an Observable, an immediate
+ * subscription continues under the method's lease. If it resolves to a stream, the lock is held until the stream ends.
  *
  * Put `@Locked` above `@Transactional()` and similar decorators, so that the lock is still held at COMMIT. Interceptors
  * run outside the lock. If an interceptor commits the transaction, use {@link UseLock} instead.

@@ -1,15 +1,17 @@
 import type { ExecutionContext } from '@nestjs/common';
 import { DisconnectError } from '../errors/disconnect.error.js';
 import { getRawResponse } from '../errors/raw-response.js';
+import { watchPipedStream } from '../results/piped-response.js';
 import { onResponseEnd } from '../results/response-end.js';
 
 /**
  * Returns a signal that aborts when the client disconnects or the response ends. Returns `undefined` for other
- * transports than HTTP.
+ * transports than HTTP. Each locked request calls this, so it also starts the check for a piped response.
  */
 export function createDisconnectSignal(context: ExecutionContext): AbortSignal | undefined {
   const raw = getRawResponse(context);
   if (!raw) return undefined;
+  watchPipedStream(raw);
   const controller = new AbortController();
   onResponseEnd(raw, () => controller.abort(new DisconnectError()));
   return controller.signal;

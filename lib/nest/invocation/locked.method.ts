@@ -1,6 +1,8 @@
 import { callJob } from './job.method.js';
 import { getHandlerContext, runWithoutHandlerContext } from './handler-context.js';
-import { lockPromise, lockObservable, type RunUnderLock, type StreamingOptions } from '../results/locked-result.js';
+import { lockPromise, lockObservable } from '../results/locked-result.js';
+import type { RunUnderLock } from '../results/run-under-lock.js';
+import type { StreamingOptions } from '../results/streamed-result.js';
 import { getBoundLocker, warnIfInTransaction } from './lock.binding.js';
 import { LockUsageError } from '../../core/contract/errors.js';
 import type { LockedMethod, Method } from '../metadata/method.description.js';
@@ -55,7 +57,7 @@ export function callLocked(locked: LockedMethod, method: Method, self: unknown, 
   const asPromise = () => lockPromise(runUnderLock, invoke, streaming);
   // A method with a transaction must return a Promise, even if its return type is not declared.
   if (rule.dataSource !== undefined) return asPromise();
-  const asObservable = () => lockObservable(runUnderLock, invoke, streaming);
+  const asObservable = (isAwaited = false) => lockObservable(runUnderLock, invoke, { ...streaming, isAwaited });
   if (locked.returns === 'promise') return asPromise();
   return locked.returns === 'observable' ? asObservable() : promiseOrObservable(asPromise, asObservable);
 }

@@ -75,6 +75,7 @@ export class LockExplorer implements OnModuleInit {
           warnings.checkMinHold(member, locker);
         }
         if (!locker && locks !== undefined) warnings.addReplacedService(member, locks);
+        warnings.checkParameters(member, prototype as object);
         await checkMethod(member, locks, {
           prototype: prototype as object,
           interceptsFields: hasFieldInterceptors(graphqlOptions),

@@ -1,6 +1,9 @@
 import type { Locker } from '../../core/locker.js';
+import type { WarningId } from '../../core/warnings/warning-catalogue.js';
+import { isGrpcStreamMethod, sendsOwnResponse } from '../metadata/handler.kind.js';
 import type { LockedMember } from '../metadata/lock.metadata.js';
 import { withDecoratorContext } from '../decorators/option-errors.js';
+import { receivesObservable } from '../results/declared-result.js';
 import { describeReplacement } from '../service/lock.service.js';
 import { getShortestInterval } from '../schedule/method.schedule.js';
 import { logWarning } from '../service/log-warning.js';
@@ -20,6 +23,8 @@ export class StartupWarnings {
   #replacement = '';
   readonly #unlockedOverrides = new Set<string>();
   readonly #withLongMinHold = new Set<string>();
+  readonly #withObservableArgument = new Set<string>();
+  readonly #withEarlyReply = new Set<string>();
 
   /** Only a warning, because a test may mock LockService as long as it calls no locked method. */
   addReplacedService({ name }: LockedMember, locks: unknown): void {
@@ -40,6 +45,15 @@ export class StartupWarnings {
     }
   }
 
+  /** Records a method whose input can arrive before it has its lock, or whose reply can leave before its COMMIT. */
+  checkParameters({ name, property, method, rule, isClassLevel }: LockedMember, prototype: object): void {
+    // The `@UseLock` of a class does not lock its helper methods.
+    const locksObservable = !isClassLevel && receivesObservable(prototype, property);
+    if (locksObservable || isGrpcStreamMethod(method)) this.#withObservableArgument.add(name);
+    const hasTransaction = rule.dataSource !== undefined;
+    if (hasTransaction && sendsOwnResponse(method, property, prototype.constructor)) this.#withEarlyReply.add(name);
+  }
+
   log(): void {
     logMethods(
       this.#withReplacedService,
@@ -58,9 +72,21 @@ export class StartupWarnings {
       'These scheduled methods will skip runs, because `minHold` still holds the lock when the next run starts:',
       'Set `minHold` to about half of the interval between runs.',
     );
+    logMethods(
+      this.#withObservableArgument,
+      'These locked methods receive an Observable, and can miss what it emits while they wait for the lock:',
+      'Collect the values first, and pass them to a locked method. For gRPC, you can also use @GrpcStreamCall with `for await`.',
+      'module-observable-argument',
+    );
+    logMethods(
+      this.#withEarlyReply,
+      'These handlers have @Res() and `transaction`, so they can report a success before COMMIT has succeeded:',
+      'Return the result, with @Res({ passthrough: true }) for headers, or move @Locked to a service and reply after the call.',
+      'module-reply-before-commit',
+    );
   }
 }
 
-function logMethods(names: ReadonlySet<string>, problem: string, fix = '', id?: 'module-unlocked-override'): void {
+function logMethods(names: ReadonlySet<string>, problem: string, fix = '', id?: WarningId): void {
   if (names.size > 0) logWarning(`${problem} ${[...names].join(', ')}. ${fix}`.trimEnd(), id);
 }

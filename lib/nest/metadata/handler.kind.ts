@@ -7,6 +7,9 @@ import { MetadataScanner } from '@nestjs/core';
 const HTTP_PATH = 'path';
 const HTTP_METHOD = 'method';
 const HTTP_SSE = '__sse__';
+const HTTP_ARGUMENTS = '__routeArguments__';
+const HTTP_PASSTHROUGH = '__responsePassthrough__';
+const RPC_PATTERN = 'microservices:pattern';
 const RPC_HANDLER = 'microservices:handler_type';
 const GATEWAY = 'websockets:is_gateway';
 const GATEWAY_HANDLER = 'websockets:message_mapping';
@@ -37,6 +40,8 @@ const UNINTERCEPTED_CLASSES: readonly (readonly [key: string, handler: string, k
   [CQRS_EVENTS_HANDLER, 'handle', 'an @EventsHandler'],
 ];
 
+/** The names of a route's arguments have the form `<type>:<position>`. */
+const RESPONSE_ARGUMENT_PREFIX = '1:';
 const MESSAGE_HANDLER = 1;
 const EVENT_HANDLER = 2;
 const GRAPHQL_REQUEST_TYPES = new Set<unknown>(['Query', 'Mutation']);
@@ -86,6 +91,19 @@ export function isGraphqlField(method: object): boolean {
 /** Whether the method is an `@Sse` handler, which streams events until the client disconnects. */
 export function isSseHandler(method: object): boolean {
   return Reflect.hasMetadata(HTTP_SSE, method);
+}
+
+/** Whether the method is a route with `@Res()` and no `passthrough`, which sends its own response. */
+export function sendsOwnResponse(method: object, property: string | symbol, type: object): boolean {
+  if (!Reflect.hasMetadata(HTTP_METHOD, method) || Reflect.getMetadata(HTTP_PASSTHROUGH, type, property)) return false;
+  const routeArguments = Object(Reflect.getMetadata(HTTP_ARGUMENTS, type, property)) as object;
+  return Object.keys(routeArguments).some((name) => name.startsWith(RESPONSE_ARGUMENT_PREFIX));
+}
+
+/** Whether the method has `@GrpcStreamMethod`. */
+export function isGrpcStreamMethod(method: object): boolean {
+  const patterns = [Reflect.getMetadata(RPC_PATTERN, method)].flat() as ({ streaming?: unknown } | undefined)[];
+  return patterns.some((pattern) => pattern?.streaming === 'rx_stream');
 }
 
 /** Whether the class is a WebSocket gateway, or a controller with `@MessagePattern` or `@EventPattern` handlers. */

@@ -10,6 +10,12 @@ export function returnsObservable(target: object, property: string | symbol): bo
   return typeof declared === 'function' && (declared === Observable || isObservable(declared.prototype));
 }
 
+/** Whether a parameter is declared as an Observable. A Subject does not count, because the method may only write to it. */
+export function receivesObservable(target: object, property: string | symbol): boolean {
+  const declared: unknown = Reflect.getMetadata('design:paramtypes', target, property);
+  return Array.isArray(declared) && declared.includes(Observable);
+}
+
 const AsyncFunction = (async () => Promise.resolve()).constructor;
 
 /** Whether the method is known to return a Promise, because it is `async` or declares that return type. */

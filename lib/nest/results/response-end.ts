@@ -1,3 +1,4 @@
+import type { EventEmitter } from 'node:events';
 import { Socket } from 'node:net';
 
 /** The Node.js response object. Express exposes it directly, and Fastify as `reply.raw`. */
@@ -9,6 +10,7 @@ export interface RawResponse {
   readonly stream?: Pick<RawResponse, 'destroyed' | 'once' | 'removeListener'> & { readonly closed?: boolean };
   readonly headersSent: boolean;
   once(event: 'close' | 'finish', listener: () => void): unknown;
+  once(event: 'pipe', listener: (source: EventEmitter) => void): unknown;
   /** The mock responses of node-mocks-http have no `off`. */
   removeListener(event: 'close' | 'finish', listener: () => void): unknown;
   setHeader(name: string, value: string): unknown;

@@ -14,10 +14,11 @@ const OBSERVABLE_MEMBERS = ['subscribe', 'pipe', 'lift', 'forEach', 'toPromise',
  */
 export function promiseOrObservable(
   asPromise: () => Promise<unknown>,
-  asObservable: () => Observable<unknown>,
+  asObservable: (isAwaited?: boolean) => Observable<unknown>,
 ): Promise<unknown> {
   let observable: Observable<unknown> | undefined;
-  const promise = Promise.resolve().then(() => observable ?? asPromise());
+  // NestJS microservices call isObservable() on the result of a handler, and then await it.
+  const promise = Promise.resolve().then(() => (observable ? asObservable(true) : asPromise()));
   const descriptors = OBSERVABLE_MEMBERS.map((name) => {
     const get = (): unknown => {
       observable ??= asObservable();

@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream';
-import { lockPromise, type RunUnderLock } from '../../../lib/nest/results/locked-result.js';
+import { lockPromise } from '../../../lib/nest/results/locked-result.js';
+import type { RunUnderLock } from '../../../lib/nest/results/run-under-lock.js';
 
 describe('a stream returned by a locked method', () => {
   it('is closed and releases the lock when the client disconnects, even if NestJS just stops reading', async () => {

@@ -1,6 +1,9 @@
 import { createHash } from 'node:crypto';
+import { checkResult } from '../../call/unfinished-result.js';
 import { StaleTokenError } from '../../contract/errors.js';
 import { MAX_KEY_BYTES } from '../../contract/key.js';
+import type { InternalLease } from '../../lease/internal-lease.js';
+import type { Lease } from '../../lease/lease.js';
 
 /** Appended to a job's key to name the fence for its ticks, which is separate from the fence for its lock tokens. */
 const TICK_SUFFIX = '#ticks';
@@ -47,10 +50,11 @@ export function isTickCommitted(error: unknown): boolean {
  * Wraps the callback of a scheduled run. If an earlier attempt committed the tick before its process crashed, the run
  * counts as done.
  */
-export function ignoreCommittedTick<L>(work: (lease: L) => unknown): (lease: L) => Promise<void> {
+export function ignoreCommittedTick(work: (lease: Lease) => unknown): (lease: Lease) => Promise<void> {
   return async (lease) => {
     try {
-      await work(lease);
+      const result = await work(lease);
+      checkResult(result, [lease as InternalLease], work);
     } catch (error) {
       if (!isTickCommitted(error)) throw error;
     }

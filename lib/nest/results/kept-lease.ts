@@ -1,0 +1,122 @@
+/*
+ * A method that resolves to an Observable has done its checks, but the Observable's work starts only with a subscription.
+ * Both must run under one lease. So the method keeps its leases until the end of that turn of the event loop, and the
+ * first subscriber continues under them. Without a subscriber, they are released.
+ *
+ * Any other subscriber acquires the lock again, with a warning, because the method's checks may no longer be true.
+ */
+
+import { MessageChannel } from 'node:worker_threads';
+import { offerLeases } from '../../core/call/lease-offers.js';
+import {
+  findInheritedLease,
+  findJoinableLease,
+  getLeaseScope,
+  type LeaseScope,
+  runWithLeases,
+} from '../../core/lease/current-lease.js';
+import type { InternalLease } from '../../core/lease/internal-lease.js';
+import { describeCaller } from '../../core/operations/describe-lock.js';
+import { quote } from '../../core/util/record-text.js';
+import { warnOnce } from '../../core/warnings/warn.js';
+import type { LeaseOrSet } from '../metadata/lock.rule.js';
+import type { RunUnderLock } from './run-under-lock.js';
+
+type Leases = readonly InternalLease[];
+
+/** The leases of a call whose method has resolved to an Observable. */
+export class KeptLease {
+  /** The call's callback must return this. It settles with the first subscription, or after this turn if there is none. */
+  readonly ended: Promise<unknown>;
+  #end!: (outcome: unknown) => void;
+  #state: 'offered' | 'taken' | 'unused' = 'offered';
+  readonly #locker: object;
+  readonly #leases: Leases;
+  readonly #closeOffer: () => void;
+
+  /** @param call settles after the release */
+  constructor(
+    { locker, leases }: LeaseScope,
+    private readonly held: LeaseOrSet,
+    private readonly call: Promise<unknown>,
+    private readonly runUnderLock: RunUnderLock,
+  ) {
+    this.#locker = locker;
+    this.#leases = leases;
+    this.ended = new Promise((resolve) => (this.#end = resolve));
+    this.#closeOffer = offerLeases(leases);
+    call.then(this.#closeOffer, this.#closeOffer);
+    afterThisTurn(() => this.#releaseIfUnused());
+  }
+
+  /** Runs one subscription, in the subscriber's async context. */
+  readonly runSubscription: RunUnderLock = async (subscribe, signal) => {
+    // As with an acquisition, nothing is emitted before subscribe() has returned.
+    await Promise.resolve();
+    if (this.#state === 'offered' && canContinue(this.#leases) && this.#isInsideHolders()) {
+      this.#state = 'taken';
+      this.#closeOffer();
+      restartMaxHold(this.#leases);
+      this.#end(runWithLeases(this.#locker, this.#leases, () => subscribe(this.held)));
+      return await this.call;
+    }
+    // If the method's lease was lost, this throws or not, as `onLost` says.
+    if (this.#state !== 'taken') await this.call;
+    return await withNewLease(this.#leases, this.runUnderLock)(subscribe, signal);
+  };
+
+  /** Whether the subscriber runs inside the holder of each lease that the method has joined. */
+  #isInsideHolders(): boolean {
+    return this.#leases.every((lease) => {
+      if (!lease.isReentrant) return true;
+      let holder = findJoinableLease(this.#locker, lease.storeKey);
+      if (lease.settings.reentrant) holder ??= findInheritedLease(this.#locker, lease.storeKey);
+      return holder !== undefined && lease.isNestedIn(holder);
+    });
+  }
+
+  #releaseIfUnused(): void {
+    if (this.#state !== 'offered') return;
+    this.#state = 'unused';
+    this.#end(undefined);
+  }
+}
+
+/** Whether none of the leases is released or known to be lost. The scope of released leases may have been emptied. */
+export function canContinue(leases: Leases): boolean {
+  return leases.length > 0 && leases.every((lease) => !lease.detectLoss() && lease.holderState === 'running');
+}
+
+/** The method and its Observable may each take `maxHold`. */
+export function restartMaxHold(leases: Leases): void {
+  for (const lease of leases) lease.restartMaxHold();
+}
+
+/** Returns a function that acquires the lock for a subscription, and warns that the method ran under other leases. */
+export function withNewLease(methodLeases: Leases, runUnderLock: RunUnderLock): RunUnderLock {
+  return (subscribe, signal) =>
+    runUnderLock((held) => {
+      // An outer holder may have kept a key locked in the meantime.
+      const isSameLease = (lease: InternalLease, i: number): boolean =>
+        lease.isReentrant && lease.token === methodLeases[i]?.token;
+      const newLease = getLeaseScope()?.leases.find((lease, i) => !isSameLease(lease, i));
+      if (newLease) warnAboutNewLease(newLease);
+      return subscribe(held);
+    }, signal);
+}
+
+function warnAboutNewLease({ settings, storeKey }: InternalLease): void {
+  const method = describeCaller(settings);
+  warnOnce(
+    'module-late-subscription',
+    `The Observable of ${method} runs under a new lease on ${quote(storeKey)}, so the method's checks may be out of date. Usually, it was subscribed to late or again. Subscribe once, as soon as the Promise resolves, or await lastValueFrom() in the method. To retry, call the method again, or put retry() inside it.`,
+    method,
+  );
+}
+
+/** A port closes at the end of the current turn. Fake timers would postpone `setImmediate()`, and so the release. */
+function afterThisTurn(callback: () => void): void {
+  const { port1 } = new MessageChannel();
+  port1.once('close', callback);
+  port1.close();
+}

@@ -1,0 +1,102 @@
+// Finds out when a stream or generator from a locked method has ended, and ends it early if its lease or client is gone.
+
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { finished, type Readable } from 'node:stream';
+import { LockLostError } from '../../core/contract/errors.js';
+import { setHolderState } from '../../core/lease/lost-holder.js';
+import type { LeaseOrSet } from '../metadata/lock.rule.js';
+import { destroyWhenAbandoned } from './abandoned-stream.js';
+import { getStream, isAsyncGenerator, isStreamedByNest } from './result.kind.js';
+
+/** The events that end a streamed result early and release its lock. */
+export interface StreamingOptions {
+  /** Whether losing the lease ends the stream or subscription. */
+  readonly stopsWhenLost: boolean;
+  /** Aborts when the HTTP response that receives the result is closed. */
+  readonly disconnectSignal?: AbortSignal | undefined;
+}
+
+/**
+ * Returns a promise that resolves when a streamed result is no longer being read, or `undefined` if there is nothing to
+ * wait for.
+ */
+export function waitUntilConsumed(
+  result: unknown,
+  held: LeaseOrSet,
+  { stopsWhenLost, disconnectSignal }: StreamingOptions,
+): Promise<void> | undefined {
+  const stream = getStream(result);
+  if (stream) return waitForStreamEnd(stream, stopsWhenLost ? held : undefined, disconnectSignal);
+  // The end of an async iterable or web Response is only known when NestJS sends it: NestJS stops reading when the
+  // response closes.
+  if (!disconnectSignal || held.signal.aborted || !isStreamedByNest(result)) return undefined;
+  const runInContext = AsyncLocalStorage.snapshot();
+  return new Promise((resolve) => {
+    const end = (): void => {
+      resolve();
+    };
+    onAbort(disconnectSignal, () => {
+      if (!isAsyncGenerator(result)) end();
+      // The generator may still be running. `return()` is queued and only settles after the current step.
+      else runInContext(() => result.return(undefined)).then(end, end);
+    });
+  });
+}
+
+/**
+ * Binds a generator to the current async context. A generator's body runs in the context of its reader, so nested locks
+ * would otherwise not see the lease that is already held.
+ */
+export function bindToContext(generator: AsyncGenerator): AsyncIterableIterator<unknown> {
+  const runInContext = AsyncLocalStorage.snapshot();
+  return {
+    next: (...args: [] | [unknown]) => runInContext(() => generator.next(...args)),
+    return: (value: unknown) => runInContext(() => generator.return(value)),
+    throw: (error: unknown) => runInContext(() => generator.throw(error)),
+    [Symbol.asyncIterator]() {
+      return this;
+    },
+  };
+}
+
+/** Resolves when the stream has ended. Destroys the stream if the lease is lost or the client disconnects. */
+function waitForStreamEnd(
+  stream: Readable,
+  held: LeaseOrSet | undefined,
+  disconnectSignal: AbortSignal | undefined,
+): Promise<void> {
+  return new Promise((resolve) => {
+    const cleanup = [
+      destroyWhenAbandoned(stream),
+      held && stopWhenLost(held, (reason) => stream.destroy(reason)),
+      disconnectSignal && onAbort(disconnectSignal, () => stream.destroy()),
+    ];
+    finished(stream, { writable: false }, () => {
+      for (const removeListener of cleanup) removeListener?.();
+      resolve();
+    });
+  });
+}
+
+/** `stop` ends the call, but not a promise that is still running in its Observable or stream. */
+export function stopWhenLost(held: LeaseOrSet, stop: (reason: Error) => void): () => void {
+  return onAbort(held.signal, (reason) => {
+    // The signal also asks a job or a leader to stop, whose lease stays valid.
+    if (reason instanceof LockLostError) setHolderState(held, 'abandoned');
+    stop(reason);
+  });
+}
+
+/**
+ * @returns a function that removes the listener. A reentrant call may end long before the lease that owns the signal.
+ */
+function onAbort(signal: AbortSignal, listener: (reason: Error) => void): () => void {
+  const aborted = () => {
+    listener(signal.reason as Error);
+  };
+  if (signal.aborted) aborted();
+  else signal.addEventListener('abort', aborted);
+  return () => {
+    signal.removeEventListener('abort', aborted);
+  };
+}
