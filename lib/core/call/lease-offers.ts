@@ -8,6 +8,7 @@
  */
 
 import type { InternalLease } from '../lease/internal-lease.js';
+import { YoungMap } from '../util/young-map.js';
 
 interface Offer {
   readonly lease: InternalLease;
@@ -15,7 +16,7 @@ interface Offer {
 }
 
 /** By key. The map is process-wide, because several Lockers can use one backend. */
-const offersByKey = new Map<string, Set<Offer>>();
+const offersByKey = new YoungMap<string, Set<Offer>>();
 
 /** @returns a function that closes the offer. Call it when the leases are in use again, or have been released */
 export function offerLeases(leases: readonly InternalLease[]): () => void {
