@@ -1,7 +1,9 @@
 // Runs the examples of "Lock a method" and "LockService".
+import { setTimeout } from 'node:timers/promises';
 import { jest } from '@jest/globals';
 import type { INestApplicationContext, Type } from '@nestjs/common';
 import { type LockModuleOptions, LockService, memory } from 'nestjs-locked';
+import { defer } from 'rxjs';
 import { DataSource, EntitySchema } from 'typeorm';
 import { boot, callWhileHeldAndFree, getResultOrCode } from '../../integration/nest/support.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
@@ -14,7 +16,10 @@ const LOCK_A_METHOD = 'docs/guides/lock-a-method.md';
 const LOCK_SERVICE = 'docs/guides/lock-service.md';
 
 type Options = Pick<LockModuleOptions, 'maxHold'>;
-type Example = Record<'build' | 'publish' | 'rebuild' | 'rebuildIfFree', (id: number | string) => Promise<unknown>>;
+type Example = Record<
+  'build' | 'pay' | 'publish' | 'rebuild' | 'rebuildIfFree',
+  (id: number | string) => Promise<unknown>
+>;
 
 const log = jest.spyOn(console, 'log').mockReturnValue(undefined);
 let app: INestApplicationContext;
@@ -29,10 +34,11 @@ async function start(code: string, options: Options = {}): Promise<Example> {
 
 /** Starts the methods of a section, which the page shows without their class. */
 async function startMethods(page: string, heading: string, options?: Options): Promise<Example> {
-  const methods = await readCodeBlocks(page, heading);
+  const methods = (await readCodeBlocks(page, heading)).filter((code) => !code.startsWith('// src/'));
   return await start(
     `
-    import { Injectable, NotFoundException } from '@nestjs/common';
+    import { ConflictException, Injectable, NotFoundException } from '@nestjs/common';
+    import { lastValueFrom } from 'rxjs';
     import { formatKey, Locked, LockService } from 'nestjs-locked';
     import { buildReport, uploadToCatalog } from '${APPLICATION_CODE}';
     @Injectable()
@@ -57,6 +63,17 @@ it.each([
   const reports = await start(code);
   expect(await Promise.all([reports.build(7), reports.build(7)])).toEqual([result, result]);
   expect(log.mock.calls.flat()).toEqual(['Start 7', 'End 7', 'Start 7', 'End 7']);
+});
+
+it('pay() charges once for five concurrent calls, also after a failed check and a failed charge', async () => {
+  const example = await startMethods(LOCK_A_METHOD, 'Lock a method');
+  let charges = 0;
+  const isPaid = jest.fn(() => Promise.resolve(charges > 0)).mockRejectedValueOnce(new Error('No database'));
+  // Imitates a payment service.
+  const charge = jest.fn(() => setTimeout(300).then(() => ++charges)).mockRejectedValueOnce(new Error('Declined'));
+  Object.assign(example, { orders: { isPaid }, client: { send: () => defer(charge) } });
+  const calls = [1, 2, 3, 4, 5].map(() => example.pay(7).catch(({ message }: Error) => message));
+  expect(await Promise.all(calls)).toEqual(['No database', 'Declined', 1, 'Conflict', 'Conflict']);
 });
 
 it('publish() rejects a UUID in upper case, which finds the same row under another key', async () => {
