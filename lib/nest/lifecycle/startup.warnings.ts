@@ -75,7 +75,8 @@ export class StartupWarnings {
     logMethods(
       this.#withObservableArgument,
       'These locked methods receive an Observable, and can miss what it emits while they wait for the lock:',
-      'Collect the values first, and pass them to a locked method. For gRPC, you can also use @GrpcStreamCall with `for await`.',
+      'Collect the values first, and pass them to a locked method: `return rows.pipe(toArray(), concatMap((all) => this.save(all)))`. ' +
+        'For gRPC, you can also use @GrpcStreamCall with `for await`.',
       'module-observable-argument',
     );
     logMethods(

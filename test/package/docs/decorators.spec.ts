@@ -12,6 +12,7 @@ import { Controller, type INestMicroservice, type Type } from '@nestjs/common';
 import { GrpcMethod, type GrpcOptions, GrpcStreamCall, Transport } from '@nestjs/microservices';
 import { Test } from '@nestjs/testing';
 import { Locked, LockModule, LockService, memory, UseLock } from 'nestjs-locked';
+import { getLocker } from '../../../lib/nest/service/lock.service.js';
 import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
 import { nextRefusal } from '../../integration/nest/refusal.js';
 import { until } from '../../integration/nest/support.js';
@@ -100,7 +101,7 @@ afterEach(async () => {
   await app.close();
 });
 
-const untilWaiting = () => until(() => locks.counts().waiting > 0);
+const untilWaiting = () => until(() => getLocker(locks, 'default', 'the spec')?.counts().waiting === 1);
 
 /** Starts a call, and writes ten rows to it. */
 function upload(method: Upload) {

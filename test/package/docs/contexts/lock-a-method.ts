@@ -7,6 +7,8 @@ interface Item {
 export { lastValueFrom } from 'rxjs';
 export { id } from './any.js';
 
+export const orderId = 7;
+
 export class SnippetBase {
   protected readonly items = { findOneBy: (item: Item): Promise<Item | null> => Promise.resolve(item) };
   protected readonly orders = { isPaid: (_id: number): Promise<boolean> => Promise.resolve(false) };
