@@ -117,8 +117,9 @@ describe.each(CALLS)('the Observable in the Promise of %s', (_, call) => {
 
   it('is replaced by the Observable of onBusy', async () => {
     const method = shop.define(compareLeases, { wait: 0, onBusy: () => of('busy') });
-    await using _lease = await shop.locks.acquire(KEY);
+    const lease = await shop.locks.acquire(KEY);
     expect(await run(method)).toBe('busy');
+    await lease.release();
   });
 
   describe('after the method has lost its lease', () => {
@@ -296,7 +297,7 @@ describe('a method that has joined a lease', () => {
 
   it('lets a holder that drops the Observable report a loss', async () => {
     const { pay } = shop.define(() => shop.evict().then(compareLeases));
-    const holder = shop.locks.using(KEY, async () => void (await pay()));
+    const holder = shop.locks.using(KEY, () => pay().then(() => 'dropped'));
     await expect(holder).rejects.toMatchObject({ code: 'LOCK_LOST', completed: true });
   });
 

@@ -72,7 +72,7 @@ it('pay() charges once for five concurrent calls, also after a failed check and 
   // Imitates a payment service.
   const charge = jest.fn(() => setTimeout(300).then(() => ++charges)).mockRejectedValueOnce(new Error('Declined'));
   Object.assign(example, { orders: { isPaid }, client: { send: () => defer(charge) } });
-  const calls = [1, 2, 3, 4, 5].map(() => example.pay(7).catch(({ message }: Error) => message));
+  const calls = [1, 2, 3, 4, 5].map(() => example.pay(7).catch((error: unknown) => (error as Error).message));
   expect(await Promise.all(calls)).toEqual(['No database', 'Declined', 1, 'Conflict', 'Conflict']);
 });
 
