@@ -4,60 +4,65 @@
  * that would notice the difference first waits until the offer is closed:
  *
  * - a call with `wait: 0`, which would find the key busy;
+ * - a call that would exceed the quota of held keys;
  * - the holder of a joined lease, which would neither await its release nor learn of a loss.
+ *
+ * The functions that wait return `undefined` if there is no such offer, so that the usual case creates no promise.
  */
 
+import { listScopes } from '../lease/current-lease.js';
 import type { InternalLease } from '../lease/internal-lease.js';
-import { YoungMap } from '../util/young-map.js';
 
-interface Offer {
-  readonly lease: InternalLease;
-  readonly closed: Promise<void>;
-}
+/** Resolves when the offer is closed. */
+type Offer = Promise<void>;
+/** The key of an offered lease, or a lease that it has joined. */
+type Subject = string | InternalLease;
 
-/** By key. The map is process-wide, because several Lockers can use one backend. */
-const offersByKey = new YoungMap<string, Set<Offer>>();
+/** Process-wide, because several Lockers can use one backend. */
+const offers = new Map<Subject, Set<Offer>>();
 
-/** @returns a function that closes the offer. Call it when the leases are in use again, or have been released */
+/**
+ * Call this in the async context that holds the leases.
+ *
+ * @returns a function that closes the offer. Call it when the leases are in use again, or have been released
+ */
 export function offerLeases(leases: readonly InternalLease[]): () => void {
-  let resolveClosed!: () => void;
-  const closed = new Promise<void>((resolve) => (resolveClosed = resolve));
-  const offers = leases.map((lease) => ({ lease, closed }));
-  for (const offer of offers) {
-    const others = offersByKey.get(offer.lease.key) ?? new Set();
-    offersByKey.set(offer.lease.key, others.add(offer));
-  }
+  let resolveOffer!: () => void;
+  const offer = new Promise<void>((resolve) => (resolveOffer = resolve));
+  const subjects = [...leases.map(({ key }) => key), ...listJoinedLeases(leases)];
+  for (const subject of subjects) offers.set(subject, (offers.get(subject) ?? new Set<Offer>()).add(offer));
   return () => {
-    for (const offer of offers) remove(offer);
-    resolveClosed();
+    for (const subject of subjects) {
+      const others = offers.get(subject);
+      others?.delete(offer);
+      if (others?.size === 0) offers.delete(subject);
+    }
+    resolveOffer();
   };
 }
 
-/** Waits for the offers on these keys. Returns `undefined` if there is none, so that the usual case creates no promise. */
-export function waitForOffers(keys: string | readonly string[]): Promise<unknown> | undefined {
-  if (offersByKey.size === 0) return undefined;
-  return waitUntilClosed([keys].flat().flatMap((key) => listOffers(key)));
+/** Waits for the offers on these keys, or for those of the calls that have joined these leases. */
+export function waitForOffers(subjects: string | readonly Subject[]): Promise<unknown> | undefined {
+  if (offers.size === 0) return undefined;
+  const found = [subjects].flat().flatMap((subject) => [...(offers.get(subject) ?? [])]);
+  return found.length > 0 ? Promise.all(found) : undefined;
 }
 
-/** Like {@link waitForOffers}, for the offers of the calls that have joined these leases. */
-export function waitForNestedOffers(leases: readonly InternalLease[]): Promise<unknown> | undefined {
-  if (offersByKey.size === 0) return undefined;
-  const joined = leases.filter(({ hasReentrantCalls }) => hasReentrantCalls);
-  const nested = joined.flatMap((outer) => listOffers(outer.key).filter(({ lease }) => lease.isNestedIn(outer)));
-  return waitUntilClosed(nested);
+/** Waits for one offer. All unused offers of a turn end together. */
+export function waitForAnyOffer(): Promise<unknown> | undefined {
+  const [oldest = []] = offers.values();
+  const [offer] = oldest;
+  return offer;
 }
 
-function listOffers(key: string): Offer[] {
-  return [...(offersByKey.get(key) ?? [])];
+/** Whether a call that has joined this lease is only waiting for a subscriber. */
+export function hasNestedOffer(lease: InternalLease): boolean {
+  return offers.has(lease);
 }
 
-function remove(offer: Offer): void {
-  const { key } = offer.lease;
-  const offers = offersByKey.get(key);
-  offers?.delete(offer);
-  if (offers?.size === 0) offersByKey.delete(key);
-}
-
-function waitUntilClosed(offers: readonly Offer[]): Promise<unknown> | undefined {
-  return offers.length > 0 ? Promise.all(offers.map(({ closed }) => closed)) : undefined;
+function listJoinedLeases(leases: readonly InternalLease[]): InternalLease[] {
+  const reentrant = new Map(leases.filter(({ isReentrant }) => isReentrant).map((lease) => [lease.storeKey, lease]));
+  if (reentrant.size === 0) return [];
+  const enclosing = listScopes().flatMap((scope) => scope.leases);
+  return enclosing.filter((outer) => reentrant.get(outer.storeKey)?.isNestedIn(outer));
 }

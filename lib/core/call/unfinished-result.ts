@@ -21,6 +21,7 @@ const ADVICE = {
 };
 
 type UnfinishedWork = keyof typeof ADVICE;
+type Callback = (lease: never) => unknown;
 
 /**
  * Warns if the result of locked code is still at work. Call it before the release. It never throws, and calls no method
@@ -28,7 +29,7 @@ type UnfinishedWork = keyof typeof ADVICE;
  *
  * @param callback identifies a call that has no `method` option
  */
-export function checkResult(result: unknown, leases: readonly InternalLease[], callback?: object): void {
+export function checkResult(result: unknown, leases: readonly InternalLease[], callback?: Callback): void {
   if (typeof result !== 'object' || result === null) return;
   try {
     const work = findUnfinishedWork(result);
@@ -43,7 +44,7 @@ export function checkResult(result: unknown, leases: readonly InternalLease[], c
 export function warnAboutUnfinishedWork(
   work: UnfinishedWork,
   leases: readonly InternalLease[],
-  callback?: object,
+  callback?: Callback,
 ): void {
   // The holder of a joined lease may still finish the work.
   const lease = leases.find(({ isReentrant }) => !isReentrant);
@@ -51,14 +52,14 @@ export function warnAboutUnfinishedWork(
   const { method, label } = lease.settings;
   const createMessage = (): string =>
     `The lock on ${quote(lease.storeKey)} does not cover ${work} from ${describeSource(lease, callback)}. ${ADVICE[work]} If it needs no lock, create it outside the locked code.`;
-  const source = method ?? (callback ? Function.prototype.toString.call(callback) : label);
+  // All bound functions have the same source text.
+  const source = method ?? (callback ? `${callback.name} ${Function.prototype.toString.call(callback)}` : label);
   warnOnce('module-unfinished-result', createMessage, source);
 }
 
-function describeSource({ settings }: InternalLease, callback: object | undefined): string {
+function describeSource({ settings }: InternalLease, callback: Callback | undefined): string {
   if (settings.method !== undefined || !callback) return describeCaller(settings);
-  const { name } = callback as { readonly name?: unknown };
-  if (typeof name === 'string' && name !== '') return `the callback ${escapeInvisible(name)}`;
+  if (callback.name !== '') return `the callback ${escapeInvisible(callback.name)}`;
   const awaitedAt = new CallSite().toString();
   return awaitedAt === '' ? describeCaller(settings) : `a call that is awaited in ${awaitedAt}`;
 }

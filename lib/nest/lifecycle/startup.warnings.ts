@@ -74,7 +74,7 @@ export class StartupWarnings {
     );
     logMethods(
       this.#withObservableArgument,
-      'These locked methods receive an Observable, and can miss what it emits while they wait for the lock:',
+      'These locked methods receive an Observable, so they can miss what it emits while they wait for the lock, and then hang:',
       'Collect the values first, and pass them to a locked method: `return rows.pipe(toArray(), concatMap((all) => this.save(all)))`. ' +
         'For gRPC, you can also use @GrpcStreamCall with `for await`.',
       'module-observable-argument',

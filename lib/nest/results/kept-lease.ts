@@ -6,8 +6,8 @@
  * Any other subscriber acquires the lock again, with a warning, because the method's checks may no longer be true.
  */
 
-import { MessageChannel } from 'node:worker_threads';
-import { offerLeases } from '../../core/call/lease-offers.js';
+import { hasNestedOffer, offerLeases } from '../../core/call/lease-offers.js';
+import { markCallUntraceable } from '../../core/call/unawaited-join.js';
 import {
   findInheritedLease,
   findJoinableLease,
@@ -16,15 +16,17 @@ import {
   runWithLeases,
 } from '../../core/lease/current-lease.js';
 import type { InternalLease } from '../../core/lease/internal-lease.js';
+import type { Locker } from '../../core/locker.js';
 import { describeCaller } from '../../core/operations/describe-lock.js';
 import { quote } from '../../core/util/record-text.js';
 import { warnOnce } from '../../core/warnings/warn.js';
 import type { LeaseOrSet } from '../metadata/lock.rule.js';
+import { atEndOfTurn } from './end-of-turn.js';
 import type { RunUnderLock } from './run-under-lock.js';
 
 type Leases = readonly InternalLease[];
 
-/** The leases of a call whose method has resolved to an Observable. */
+/** The leases of a call whose method has resolved to an Observable. Create it in the method's async context. */
 export class KeptLease {
   /** The call's callback must return this. It settles with the first subscription, or after this turn if there is none. */
   readonly ended: Promise<unknown>;
@@ -33,6 +35,7 @@ export class KeptLease {
   readonly #locker: object;
   readonly #leases: Leases;
   readonly #closeOffer: () => void;
+  readonly #cancelRelease: () => void;
 
   /** @param call settles after the release */
   constructor(
@@ -46,7 +49,12 @@ export class KeptLease {
     this.ended = new Promise((resolve) => (this.#end = resolve));
     this.#closeOffer = offerLeases(leases);
     call.then(this.#closeOffer, this.#closeOffer);
-    afterThisTurn(() => this.#releaseIfUnused());
+    this.#cancelRelease = atEndOfTurn(() => {
+      this.#state = 'unused';
+      this.#end(undefined);
+    });
+    // The holder already has the result, so it no longer seems to wait for this call.
+    if (leases.some(({ isReentrant }) => isReentrant)) markCallUntraceable();
   }
 
   /** Runs one subscription, in the subscriber's async context. */
@@ -55,15 +63,26 @@ export class KeptLease {
     await Promise.resolve();
     if (this.#state === 'offered' && canContinue(this.#leases) && this.#isInsideHolders()) {
       this.#state = 'taken';
+      this.#cancelRelease();
       this.#closeOffer();
-      restartMaxHold(this.#leases);
-      this.#end(runWithLeases(this.#locker, this.#leases, () => subscribe(this.held)));
+      for (const lease of this.#leases) lease.restartMaxHold();
+      this.#end(runWithLeases(this.#locker, this.#leases, () => this.#runInTurn(() => subscribe(this.held), signal)));
       return await this.call;
     }
     // If the method's lease was lost, this throws or not, as `onLost` says.
     if (this.#state !== 'taken') await this.call;
-    return await withNewLease(this.#leases, this.runUnderLock)(subscribe, signal);
+    return await withNewLease(this.runUnderLock)(subscribe, signal);
   };
+
+  /** If the method has left a nested call running, the subscription becomes a nested call too, and waits for that one. */
+  #runInTurn(subscribe: () => unknown, signal: AbortSignal | undefined): unknown {
+    const busy = this.#leases.find(
+      (lease) => lease.mode === 'exclusive' && lease.hasReentrantCalls && !hasNestedOffer(lease),
+    );
+    if (!busy) return subscribe();
+    const keys = this.#leases.map(({ key }) => key);
+    return (this.#locker as Locker).run(keys, { ...busy.settings, reentrant: true, signal }, subscribe);
+  }
 
   /** Whether the subscriber runs inside the holder of each lease that the method has joined. */
   #isInsideHolders(): boolean {
@@ -74,12 +93,6 @@ export class KeptLease {
       return holder !== undefined && lease.isNestedIn(holder);
     });
   }
-
-  #releaseIfUnused(): void {
-    if (this.#state !== 'offered') return;
-    this.#state = 'unused';
-    this.#end(undefined);
-  }
 }
 
 /** Whether none of the leases is released or known to be lost. The scope of released leases may have been emptied. */
@@ -87,20 +100,12 @@ export function canContinue(leases: Leases): boolean {
   return leases.length > 0 && leases.every((lease) => !lease.detectLoss() && lease.holderState === 'running');
 }
 
-/** The method and its Observable may each take `maxHold`. */
-export function restartMaxHold(leases: Leases): void {
-  for (const lease of leases) lease.restartMaxHold();
-}
-
-/** Returns a function that acquires the lock for a subscription, and warns that the method ran under other leases. */
-export function withNewLease(methodLeases: Leases, runUnderLock: RunUnderLock): RunUnderLock {
+/** Returns a function that acquires the lock for a subscription, and warns that the method ran under another lease. */
+export function withNewLease(runUnderLock: RunUnderLock): RunUnderLock {
   return (subscribe, signal) =>
     runUnderLock((held) => {
-      // An outer holder may have kept a key locked in the meantime.
-      const isSameLease = (lease: InternalLease, i: number): boolean =>
-        lease.isReentrant && lease.token === methodLeases[i]?.token;
-      const newLease = getLeaseScope()?.leases.find((lease, i) => !isSameLease(lease, i));
-      if (newLease) warnAboutNewLease(newLease);
+      const lease = getLeaseScope()?.leases[0];
+      if (lease) warnAboutNewLease(lease);
       return subscribe(held);
     }, signal);
 }
@@ -112,11 +117,4 @@ function warnAboutNewLease({ settings, storeKey }: InternalLease): void {
     `The Observable of ${method} runs under a new lease on ${quote(storeKey)}, so the method's checks may be out of date. Usually, it was subscribed to late or again. Subscribe once, as soon as the Promise resolves, or await lastValueFrom() in the method. To retry, call the method again, or put retry() inside it.`,
     method,
   );
-}
-
-/** A port closes at the end of the current turn. Fake timers would postpone `setImmediate()`, and so the release. */
-function afterThisTurn(callback: () => void): void {
-  const { port1 } = new MessageChannel();
-  port1.once('close', callback);
-  port1.close();
 }

@@ -1,8 +1,19 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { EventEmitter, once } from 'node:events';
 import { jest } from '@jest/globals';
-import { defer, firstValueFrom, isObservable, lastValueFrom, NEVER, type Observable, of, retry, toArray } from 'rxjs';
-import { currentLease, detached, Locked, Locker } from 'nestjs-locked';
+import {
+  concat,
+  defer,
+  firstValueFrom,
+  isObservable,
+  lastValueFrom,
+  NEVER,
+  type Observable,
+  of,
+  retry,
+  toArray,
+} from 'rxjs';
+import { currentLease, detached, Locked, Locker, LockService } from 'nestjs-locked';
 import { bindLocks, FakeLocks } from 'nestjs-locked/testing';
 import { captureWarnings } from '../../support/capture-warnings.js';
 import { Gate } from './gate.js';
@@ -84,6 +95,22 @@ describe.each(CALLS)('the Observable in the Promise of %s', (_, call) => {
     expect(warnings).toEqual([]);
   });
 
+  it('waits for a nested call that the method has left running, and keeps the lease meanwhile', async () => {
+    let counter = 0;
+    const increment = async (): Promise<number> => {
+      const read = counter;
+      await shop.sleep(300);
+      return (counter = read + 1);
+    };
+    const method = shop.define(() => {
+      void shop.locks.using(KEY, { reentrant: true }, increment);
+      return concat(compareLeases(), defer(increment));
+    });
+    const values = lastValueFrom((await call(method)).pipe(toArray()));
+    await shop.clock.advance(600);
+    expect(await values).toEqual([true, 2]);
+  });
+
   it('may take as long as maxHold, whatever the method has taken', async () => {
     const sleeping = (ms: number) => async () => {
       await shop.sleep(600);
@@ -156,6 +183,19 @@ describe.each(CALLS)('the Observable in the Promise of %s', (_, call) => {
   });
 });
 
+it('a nested call that an async method does not await is still warned about', async () => {
+  const gate = new Gate();
+  const { pay } = shop.define(() => {
+    void shop.locks.using(KEY, () => gate.pass());
+    return of('paid');
+  });
+  const result = lastValueFrom(await pay());
+  await gate.entered;
+  gate.open();
+  expect(await result).toBe('paid');
+  expect(warnings).toEqual([expect.stringContaining('its holder does not seem to wait for that call')]);
+});
+
 describe('a lease that is lost between the method and the subscription', () => {
   it('fails the subscription before it starts', async () => {
     const effect = jest.fn(() => of('paid'));
@@ -208,6 +248,20 @@ describe('an Observable that the caller drops', () => {
     await pay();
     expect(await shop.isFree()).toBe(true);
     expect(warnings).toEqual([]);
+  });
+
+  it('does not count towards the quota of held keys, even if the event loop never turns', async () => {
+    class Events {
+      @Locked('event:<id>')
+      publish(id: number): Promise<Observable<number>> {
+        return Promise.resolve(of(id));
+      }
+    }
+    const locker = new Locker(shop.backend, { clock: shop.clock, heartbeat: false, quota: { held: 10 } });
+    const events = bindLocks(new Events(), new LockService(new Map([['default', locker]])));
+    for (let id = 0; id < 100; id++) await events.publish(id);
+    expect(await locker.using(['a', 'b', 'c', 'd', 'e'], () => 'taken')).toBe('taken');
+    await locker.close();
   });
 
   it('does not make the key busy for another Locker of this process', async () => {
@@ -266,15 +320,15 @@ describe('a method that has joined a lease', () => {
     expect(warnings).toEqual([]);
   });
 
-  it('causes no warning about a late subscriber inside the holder', async () => {
-    const { pay } = shop.define(compareLeases);
+  it('warns about a late subscriber inside the holder, because other nested calls can come between', async () => {
+    const { pay, name } = shop.define(compareLeases);
     const isSameLease = await shop.locks.using(KEY, async () => {
       const observable = await pay();
       await shop.locks.using(KEY, { wait: 0 }, () => undefined);
       return await lastValueFrom(observable);
     });
     expect(isSameLease).toBe(true);
-    expect(warnings).toEqual([]);
+    expect(warnings).toEqual([newLeaseWarning(name)]);
   });
 
   it('does not pass that lease to a subscriber in detached()', async () => {

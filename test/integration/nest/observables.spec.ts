@@ -16,6 +16,7 @@ import {
   toArray,
 } from 'rxjs';
 import { currentLease, findCurrentLease, Locked, LockModule, LockService, memory } from 'nestjs-locked';
+import { allowWarnings } from '../../support/allow-warnings.js';
 import { nextRefusal } from './refusal.js';
 
 /** These aliases hide the return type from the decorator. */
@@ -215,6 +216,7 @@ describe('a @Locked method that returns an Observable', () => {
   });
 
   it('locks each subscription to an Observable that is returned in a Promise', async () => {
+    allowWarnings(/The Observable of Feeds\.watchLater runs under a new lease/);
     const later = await feeds.watchLater('1');
     expect(await isFree()).toBe(true);
     expect(await lastValueFrom(later)).toBe('feed:1');

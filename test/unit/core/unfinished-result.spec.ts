@@ -96,13 +96,15 @@ describe('the warning about an unfinished result', () => {
 
   it('names each callback once, or the function that awaits it', async () => {
     async function exportReport(key: string): Promise<void> {
-      await locker.using(key, generateLater);
+      await locker.using(key, generateLater.bind(undefined));
+      await locker.using(key, generate.bind(undefined));
       await locker.using(key, () => of('anonymous'));
     }
     await exportReport('a');
     await exportReport('b');
     expect(warnings).toEqual([
-      expect.stringContaining('a generator from the callback generateLater.'),
+      expect.stringContaining('a generator from the callback bound generateLater.'),
+      expect.stringContaining('a generator from the callback bound generate.'),
       expect.stringMatching(
         /an Observable from a call that is awaited in exportReport \(.*unfinished-result\.spec\.ts/,
       ),
