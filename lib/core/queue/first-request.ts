@@ -1,11 +1,8 @@
-import type { Admission } from '../backend/admission.js';
+import { type Admission, PRIORITY } from '../backend/admission.js';
 import { AdmissionWait, recordDelayedAdmission, wasDelayedByAdmission } from '../lease/admission-wait.js';
 import type { Caller } from '../lease/caller.js';
 import type { LockerContext } from '../lease/context.js';
 import type { WaiterList } from '../lease/waiter-list.js';
-
-/** A caller that holds more keys than this gets no higher priority. */
-const MAX_HOLDER_PRIORITY = 2;
 
 /** Takes an acquire loop through admission. The loop keeps its slot, also for retries, until the backend first replies. */
 export class FirstRequest<Granted> {
@@ -89,6 +86,6 @@ export class FirstRequest<Granted> {
  */
 function getPriority(call: Caller): number {
   const { role } = call.settings;
-  if (role === 'job' || role === 'leader') return MAX_HOLDER_PRIORITY + 1;
-  return Math.min(call.getHeldKeys().length, MAX_HOLDER_PRIORITY);
+  if (role === 'job' || role === 'leader') return PRIORITY.jobOrLeader;
+  return Math.min(call.getHeldKeys().length, PRIORITY.maxHolder);
 }

@@ -1,119 +1,20 @@
 /* These tests send bursts to an IMITATION of a server with a limited rate, in virtual time. */
 import { getEventListeners } from 'node:events';
 import { jest } from '@jest/globals';
-import { compareAndSwapBackend } from '../../../../lib/backends/compare-and-swap/index.js';
-import {
-  every,
-  type Lease,
-  type LockBackend,
-  type LockError,
-  Locker,
-  type LockerOptions,
-} from '../../../../lib/core/index.js';
-import { ImitationStore } from '../../../support/imitation-store.js';
+import { BackendClient } from '../../../../lib/core/backend/backend-client.js';
+import { every, type Lease, Locker, type LockerOptions } from '../../../../lib/core/index.js';
 import { createSeededRandom } from '../../../support/random.js';
 import { Fixture, watch } from '../../core/support/fixture.js';
 import { delayReply } from '../../core/support/faulty-backend.js';
-import { advance, delay, useVirtualTime } from './fixtures.js';
+import { Calls } from './calls.js';
+import { advance, delay, settle, useVirtualTime } from './fixtures.js';
+import { ImitationServer } from './imitation-server.js';
 
 const MIN_LIMIT = 32;
 const TIMEOUT_MS = 2_000;
 const WAIT_MS = 15_000;
 const OVERLOADED = 'LOCK_BACKEND, transient, not-applied';
 
-/** Serves its requests one after another, including those whose sender has given up. */
-class ImitationServer {
-  readonly store = new ImitationStore();
-  roundTripMs = 2;
-  isSilent = false;
-  /** The records whose ID has this text are on a shard that does not reply. */
-  silentShard: string | undefined;
-  #freeAt = 0;
-
-  constructor(private readonly requestsPerSecond: number) {}
-
-  connect(): LockBackend {
-    return compareAndSwapBackend({
-      name: 'imitation',
-      read: (id) => this.#route(id, () => this.store.read(id)),
-      swap: (request) => this.#route(request.id, () => this.store.swap(request)),
-    });
-  }
-
-  #route<T>(id: string, request: () => T): Promise<T> {
-    const isOnSilentShard = this.silentShard !== undefined && id.includes(this.silentShard);
-    return isOnSilentShard ? new Promise(() => undefined) : this.serve(request);
-  }
-
-  async serve<T>(request: () => T): Promise<T> {
-    if (this.isSilent) return await new Promise(() => undefined);
-    const now = performance.now();
-    this.#freeAt = Math.max(this.#freeAt, now) + 1_000 / this.requestsPerSecond;
-    // Requests that end in the same 2 ms share a timer, because each step of virtual time takes real time.
-    await waitUntil(2 * Math.ceil((this.#freeAt + this.roundTripMs) / 2));
-    return request();
-  }
-}
-
-const timers = new Map<number, Promise<void>>();
-
-function waitUntil(at: number): Promise<void> {
-  const timer = timers.get(at) ?? delay(at - performance.now());
-  timers.set(at, timer);
-  return timer;
-}
-
-interface Outcome {
-  /** `served`, or a description of the error. */
-  readonly result: string;
-  readonly tookMs: number;
-}
-
-/** Records how calls end. */
-class Calls {
-  readonly outcomes: Outcome[] = [];
-
-  add(call: () => Promise<unknown>): this {
-    const startedAt = performance.now();
-    const record = (result: string): number => this.outcomes.push({ result, tookMs: performance.now() - startedAt });
-    call().then(
-      () => record('served'),
-      (error: unknown) => record(describeError(error)),
-    );
-    return this;
-  }
-
-  addMany(count: number, call: (key: string) => Promise<unknown>): this {
-    for (let i = 0; i < count; i++) this.add(() => call(`key ${String(++keyCount)}`));
-    return this;
-  }
-
-  async addEvenly(perSecond: number, seconds: number, call: (key: string) => Promise<unknown>): Promise<this> {
-    for (let step = 0; step < seconds * 50; step++) {
-      this.addMany(perSecond / 50, call);
-      await advance(20);
-    }
-    return this;
-  }
-
-  get counts(): Record<string, number> {
-    const counts: Record<string, number> = {};
-    for (const { result } of this.outcomes) counts[result] = (counts[result] ?? 0) + 1;
-    return counts;
-  }
-
-  getDurations(result: string): { readonly min: number; readonly max: number } {
-    const durations = this.outcomes.filter((outcome) => outcome.result === result).map(({ tookMs }) => tookMs);
-    return { min: Math.min(...durations), max: Math.max(...durations) };
-  }
-}
-
-function describeError(error: unknown): string {
-  const { code, transient, outcome } = error as LockError & { transient?: boolean; outcome?: string };
-  return [code, transient && 'transient', outcome].filter(Boolean).join(', ');
-}
-
-let keyCount = 0;
 let server: ImitationServer;
 let locker: Locker;
 
@@ -121,7 +22,6 @@ useVirtualTime();
 jest.setTimeout(120_000);
 
 beforeEach(() => {
-  timers.clear();
   jest.spyOn(Math, 'random').mockImplementation(createSeededRandom(1));
 });
 
@@ -137,6 +37,10 @@ async function start(requestsPerSecond: number, options: LockerOptions = {}, rou
 
 function shortCall(key: string): Promise<void> {
   return locker.using(key, () => undefined);
+}
+
+function longCall(key: string, ms: number): Promise<void> {
+  return locker.using(key, () => delay(ms));
 }
 
 async function tryAcquire(key: string): Promise<void> {
@@ -269,6 +173,185 @@ describe('a burst of free keys', () => {
   });
 });
 
+describe('a burst of long calls, whose renewals overload the server', () => {
+  const CALL_MS = 15_000;
+
+  beforeEach(() => start(100));
+
+  it('loses no lease, and completes the calls that it has started', async () => {
+    const leases = await holdLeases(20);
+    const calls = new Calls().addMany(750, (key) => longCall(key, CALL_MS));
+    await advance(WAIT_MS + CALL_MS + 2 * TIMEOUT_MS);
+    expect(countLost(leases)).toBe(0);
+    const { served = 0, ...failed } = calls.counts;
+    // The server can renew 333 leases.
+    expect(served).toBeGreaterThan(333);
+    expect(failed).toEqual({ [OVERLOADED]: 750 - served });
+  });
+
+  it('loses no lease if the server stalls for 1.2 s', async () => {
+    const leases = await holdLeases(20);
+    const calls = new Calls().addMany(350, (key) => longCall(key, 5_000));
+    await advance(4_000);
+    server.stall(1_200);
+    await advance(WAIT_MS + 5_000);
+    expect(countLost(leases)).toBe(0);
+    expect(calls.counts).toEqual({ served: 350 });
+  });
+
+  it.each([
+    { callCount: 300, minRunsInBurst: 6 },
+    { callCount: 350, minRunsInBurst: 4 },
+    { callCount: 400, minRunsInBurst: 1 },
+  ])('of $callCount calls delays a job only while it lasts', async ({ callCount, minRunsInBurst }) => {
+    const job = locker.job('report', every(3_000));
+    const work = jest.fn();
+    const rings = new Calls();
+    const ringForTicks = async (count: number): Promise<void> => {
+      for (let tick = 0; tick < count; tick++) {
+        rings.add(() => job.ring(work));
+        await advance(3_000);
+      }
+    };
+    await advance(3_000 - (Date.now() % 3_000));
+    new Calls().addMany(callCount, (key) => longCall(key, CALL_MS));
+    await ringForTicks(6);
+    expect(work.mock.calls.length).toBeGreaterThanOrEqual(minRunsInBurst);
+
+    await ringForTicks(1);
+    work.mockClear();
+    await ringForTicks(3);
+    expect(work).toHaveBeenCalledTimes(3);
+    expect(rings.counts).toEqual({ served: 10 });
+  });
+});
+
+describe('a burst of releases that takes longer than `operationTimeout`', () => {
+  const LEASE_COUNT = 300;
+  /** The server needs 3 s for the releases. */
+  const BURST_MS = 3_500;
+  let leases: Lease[];
+
+  beforeEach(async () => {
+    await start(100);
+    leases = [];
+    new Calls().addMany(LEASE_COUNT, async (key) => leases.push(await locker.acquire(key, { lease: '5m' })));
+    await advance(BURST_MS);
+    expect(leases).toHaveLength(LEASE_COUNT);
+  });
+
+  function releaseAll(): Calls {
+    const releases = new Calls();
+    for (const lease of leases) releases.add(() => lease.release());
+    return releases;
+  }
+
+  async function expectFreeKeys(): Promise<void> {
+    const other = new Locker(server.connect(), { heartbeat: false });
+    const calls = new Calls();
+    for (const { key } of leases) calls.add(() => other.acquire(key, { lease: '5m' }));
+    await advance(WAIT_MS);
+    expect(calls.counts).toEqual({ served: LEASE_COUNT });
+  }
+
+  it('sends each release once, and none times out', async () => {
+    const send = jest.spyOn(server, 'serve');
+    const releases = releaseAll();
+    await advance(BURST_MS);
+    expect(releases.counts).toEqual({ served: LEASE_COUNT });
+    expect(send).toHaveBeenCalledTimes(LEASE_COUNT);
+  });
+
+  it('does not renew a lease that is released while its renewal waits', async () => {
+    const lease = await settle(locker.acquire('brief', { lease: '6s' }));
+    releaseAll();
+    await advance(2_300);
+    const renew = jest.spyOn(BackendClient.prototype, 'renew');
+    const release = new Calls().add(() => lease.release());
+    await advance(BURST_MS);
+    expect(release.counts).toEqual({ served: 1 });
+    expect(renew).not.toHaveBeenCalled();
+  });
+
+  it('lets a new caller of a key follow its delayed release at once', async () => {
+    const lease = await settle(locker.acquire('again'));
+    releaseAll();
+    const calls = new Calls().add(() => lease.release());
+    await advance(10);
+    calls.add(() => tryAcquire('again'));
+    await advance(1_000);
+    expect(calls.counts).toEqual({ served: 2 });
+  });
+
+  it('does not add the delay of a release to `minHold`', async () => {
+    const lease = await settle(locker.acquire('kept', { minHold: '2s' }));
+    releaseAll();
+    const release = new Calls().add(() => lease.release());
+    await advance(BURST_MS);
+    expect(release.counts).toEqual({ served: 1 });
+    const other = new Locker(server.connect(), { heartbeat: false });
+    expect(await settle(other.tryAcquire('kept'))).toBeDefined();
+  });
+
+  it.each([0, 10_000])('is completed by a shutdown with `drain: %d`', async (drain) => {
+    const releases = releaseAll();
+    await advance(10);
+    const closing = watch(locker.close({ drain }));
+    await advance(BURST_MS);
+    expect(closing.state).toBe('done');
+    expect(releases.counts).toEqual({ served: LEASE_COUNT });
+    await expectFreeKeys();
+  });
+
+  it('does not hold up a shutdown until the leases end if the server goes down', async () => {
+    const releases = releaseAll();
+    await advance(500);
+    server.isSilent = true;
+    const closing = watch(locker.close({ drain: 0 }));
+    await advance(5 * TIMEOUT_MS);
+    expect(closing.state).toBe('done');
+    expect(releases.outcomes).toHaveLength(LEASE_COUNT);
+  });
+});
+
+describe('a lease of 2 s', () => {
+  beforeEach(() => start(400));
+
+  it('is kept beside a burst of long calls', async () => {
+    const leases = await holdLeases(20, { lease: '2s' });
+    const calls = new Calls().addMany(1_500, (key) => longCall(key, 5_000));
+    await advance(WAIT_MS + 5_000 + TIMEOUT_MS);
+    expect(countLost(leases)).toBe(0);
+    expect(calls.counts).toEqual({ served: 1_500 });
+  });
+
+  it('is kept although the releases that wait before its renewal take longer than the lease', async () => {
+    const longLeases: Lease[] = [];
+    new Calls().addMany(1_000, async (key) => longLeases.push(await locker.acquire(key, { lease: '5m' })));
+    await advance(3_000);
+    const leases = await holdLeases(1, { lease: '2s' });
+    const releases = new Calls();
+    for (const lease of longLeases) releases.add(() => lease.release());
+    await advance(3_000);
+    expect(countLost(leases)).toBe(0);
+    expect(releases.counts).toEqual({ served: 1_000 });
+  });
+});
+
+describe('an outage of 4 s', () => {
+  it('costs none of 1,000 leases', async () => {
+    await start(2_000);
+    const leases = await holdLeases(1_000);
+    // The outage begins just before the first renewals.
+    await advance(1_800);
+    server.isSilent = true;
+    await advance(4_000);
+    server.isSilent = false;
+    await advance(7_000);
+    expect(countLost(leases)).toBe(0);
+  });
+});
+
 describe('a call that waits for admission', () => {
   beforeEach(() => start(400));
 
@@ -376,6 +459,9 @@ describe('a call that waits for admission', () => {
     await advance(3_000);
     const calls = new Calls().addMany(500, shortCall);
     await advance(2 * TIMEOUT_MS + 500);
+    // One call may be the probe, whose request has its own timeout.
+    expect(calls.outcomes.length).toBeGreaterThanOrEqual(499);
+    await advance(TIMEOUT_MS);
     expect(calls.outcomes).toHaveLength(500);
     expect(calls.counts[OVERLOADED]).toBeGreaterThan(400);
     expect(calls.getDurations(OVERLOADED).min).toBeGreaterThanOrEqual(TIMEOUT_MS);
@@ -430,6 +516,36 @@ describe('a fast server that moves far away', () => {
     await advance(TIMEOUT_MS + 500);
     expect(calls.counts).toEqual({ served: 150 });
   });
+
+  it('keeps 1,000 leases at a round trip of 400 ms, and serves other calls meanwhile', async () => {
+    await start(10_000);
+    const leases: Lease[] = [];
+    await new Calls().addEvenly(250, 4, async (key) => leases.push(await locker.acquire(key)));
+    server.roundTripMs = 400;
+
+    const calls = await new Calls().addEvenly(50, 11, tryAcquire);
+    await advance(TIMEOUT_MS + 500);
+    expect(leases).toHaveLength(1_000);
+    expect(countLost(leases)).toBe(0);
+    expect(calls.counts).toEqual({ served: 550 });
+  });
+
+  it('serves 50 calls a second although a request takes over a third of `operationTimeout`', async () => {
+    await start(10_000);
+    server.roundTripMs = 720;
+    const calls = await new Calls().addEvenly(50, 6, (key) => locker.using(key, { wait: '1s' }, () => undefined));
+    await advance(2 * TIMEOUT_MS);
+    expect(calls.counts).toEqual({ served: 300 });
+  });
+
+  it('gets all releases of a shutdown at once', async () => {
+    await start(10_000);
+    await holdLeases(500);
+    server.roundTripMs = 300;
+    const closing = watch(locker.close({ drain: 0 }));
+    await advance(2 * 300);
+    expect(closing.state).toBe('done');
+  });
 });
 
 describe('a server with a shard that hangs', () => {
@@ -445,5 +561,16 @@ describe('a server with a shard that hangs', () => {
     await advance(2 * TIMEOUT_MS);
     expect(healthy.counts).toEqual({ served: 420 });
     expect(healthy.getDurations('served').max).toBeLessThan(TIMEOUT_MS);
+  });
+
+  it('serves them without delay if more requests hang than the limit allows', async () => {
+    await start(10_000);
+    server.silentShard = 'silent';
+    new Calls().addMany(60, (key) => shortCall(`silent ${key}`));
+    await advance(200);
+    const healthy = await new Calls().addEvenly(50, 3, (key) => locker.using(key, { wait: '1s' }, () => undefined));
+    await advance(2 * TIMEOUT_MS);
+    expect(healthy.counts).toEqual({ served: 150 });
+    expect(healthy.getDurations('served').max).toBeLessThan(100);
   });
 });
