@@ -3,6 +3,7 @@ import { getEventListeners } from 'node:events';
 import { jest } from '@jest/globals';
 import { BackendClient } from '../../../../lib/core/backend/backend-client.js';
 import { every, type Lease, Locker, type LockerOptions } from '../../../../lib/core/index.js';
+import type { HeldLease } from '../../../../lib/core/lease/held-lease.js';
 import { createSeededRandom } from '../../../support/random.js';
 import { Fixture, watch } from '../../core/support/fixture.js';
 import { delayReply } from '../../core/support/faulty-backend.js';
@@ -270,6 +271,16 @@ describe('a burst of releases that takes longer than `operationTimeout`', () => 
     const release = new Calls().add(() => lease.release());
     await advance(BURST_MS);
     expect(release.counts).toEqual({ served: 1 });
+    expect(renew).not.toHaveBeenCalled();
+  });
+
+  it('does not renew a lease that is revoked while its renewal waits', async () => {
+    const lease = (await settle(locker.acquire('revoked', { lease: '6s' }))) as HeldLease;
+    releaseAll();
+    await advance(2_300);
+    const renew = jest.spyOn(BackendClient.prototype, 'renew');
+    lease.revokeGracefully('stuck');
+    await advance(BURST_MS);
     expect(renew).not.toHaveBeenCalled();
   });
 
