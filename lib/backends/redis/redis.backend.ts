@@ -2,7 +2,9 @@ import { setImmediate } from 'node:timers/promises';
 import type { AcquireRequest, Busy, Hold, LockBackend, StoredHold, Wish } from '../../core/contract/backend.js';
 import { deadlineOf } from '../../core/contract/deadline.js';
 import { isLockError, LockBackendError } from '../../core/contract/errors.js';
+import { TIMEOUT_SHARES } from '../../core/contract/timeout-shares.js';
 import { setReadOnlyCheck } from '../../core/backend/read-only-check.js';
+import { withTimeout } from '../../core/time/watchdog.js';
 import { YoungMap } from '../../core/util/young-map.js';
 import { createKeyNames, type KeyNames } from './protocol/key-names.js';
 import { type AcquireArgs, LockOperations } from './protocol/lock.operations.js';
@@ -107,7 +109,7 @@ export class RedisBackend implements LockBackend, WakeListener {
   }
 
   async ping(namespace = ''): Promise<void> {
-    await (this.#startupChecks ??= this.#runStartupChecks(namespace));
+    await this.#reportReplicaInTime((this.#startupChecks ??= this.#runStartupChecks(namespace)));
     await this.#connections.ready();
     await this.#connections.commands.call('ping');
   }
@@ -178,6 +180,15 @@ export class RedisBackend implements LockBackend, WakeListener {
     const countSubscribers = async (name: string): Promise<number> =>
       isCluster ? 0 : Number(await commands.call('publish', name, '').catch(() => 0));
     return new WakeChannel(this.#connections.open(), this, countSubscribers, this.#connections.timeoutMs);
+  }
+
+  /** The checks take several requests, so the core could time out while the last one is being resent to a replica. */
+  #reportReplicaInTime(checks: Promise<void>): Promise<void> {
+    const onTimeout = (): Promise<void> => {
+      const { readOnlyError } = this.#connections;
+      return readOnlyError ? Promise.reject(toBackendError(readOnlyError)) : checks;
+    };
+    return withTimeout(checks, TIMEOUT_SHARES.redisReply * this.#connections.timeoutMs, { onTimeout });
   }
 
   /** `ping()` runs these checks once, and again only if they failed. */

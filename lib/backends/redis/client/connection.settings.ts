@@ -20,8 +20,14 @@ const CONNECTION_SETTINGS: RedisOptions = {
 /** The results of `reconnectOnError` that make ioredis reconnect. */
 const RECONNECT = { andReject: 1, andResend: 2 } as const;
 
+/** The share of the reply timeout during which a command is resent to a replica. */
+const RESEND_SHARE = 0.9;
+
+/** Receives each READONLY reply, also if the command is resent. */
+export type OnReadOnly = (error: Error) => void;
+
 /** Returns the ioredis options of a connection. The user's options override the defaults. */
-export function getClientOptions(options: RedisOptions, timeoutMs: number): RedisOptions {
+export function getClientOptions(options: RedisOptions, timeoutMs: number, onReadOnly?: OnReadOnly): RedisOptions {
   // ioredis asks one Sentinel at a time, and by default waits for ever. This leaves half of the time for the next one.
   const sentinelTimeoutMs = (TIMEOUT_SHARES.redisConnect * timeoutMs) / 2;
   // A failover closes new connections during their handshake. Without a ready check, ioredis 5 would take the failure
@@ -32,7 +38,7 @@ export function getClientOptions(options: RedisOptions, timeoutMs: number): Redi
     connectTimeout: timeoutMs,
     // Closes an unresponsive connection, which would otherwise go unnoticed.
     socketTimeout: timeoutMs,
-    reconnectOnError: reconnectIfReadOnly((TIMEOUT_SHARES.redisReply * timeoutMs) / 2),
+    reconnectOnError: reconnectIfReadOnly(RESEND_SHARE * TIMEOUT_SHARES.redisReply * timeoutMs, onReadOnly),
     ...options,
     ...(mustSkipClientInfo && { disableClientInfo: true }),
     sentinelCommandTimeout: options.sentinelCommandTimeout ?? sentinelTimeoutMs,
@@ -47,11 +53,15 @@ export function getClientOptions(options: RedisOptions, timeoutMs: number): Redi
  * command is resent on a new connection. That ends after `resendPeriodMs`, so that the caller gets the server's error
  * instead of a timeout.
  */
-function reconnectIfReadOnly(resendPeriodMs: number): NonNullable<RedisOptions['reconnectOnError']> {
+function reconnectIfReadOnly(
+  resendPeriodMs: number,
+  onReadOnly?: OnReadOnly,
+): NonNullable<RedisOptions['reconnectOnError']> {
   // Every error for one command has the same array of arguments.
   const deadlines = new WeakMap<object, number>();
   return (error: Error & { readonly command?: { readonly args: object } }) => {
     if (!error.message.startsWith('READONLY')) return false;
+    onReadOnly?.(error);
     if (!error.command) return RECONNECT.andReject;
     const now = performance.now();
     const deadline = deadlines.get(error.command.args) ?? now + resendPeriodMs;

@@ -1,8 +1,10 @@
 import type { OnWarning } from '../../../core/backend/backend-warnings.js';
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { TIMEOUT_SHARES } from '../../../core/contract/timeout-shares.js';
+import { systemClock } from '../../../core/time/clock.js';
 import { withTimeout } from '../../../core/time/watchdog.js';
 import { FailoverGate, usesSentinel } from '../sentinel/failover.gate.js';
+import type { OnReadOnly } from './connection.settings.js';
 import { ReadyClient } from './ready.client.js';
 import type { RedisClient } from './redis.client.js';
 import { ReplicatedClient } from './replicated.client.js';
@@ -20,7 +22,7 @@ export type ConnectionRole = 'grants' | 'renewals' | 'releases';
 /** Provides the clients of a backend. The backend closes only the clients that it creates. */
 export interface ClientSource {
   /** Creates a client for the exclusive use of the backend, with the given operation timeout. */
-  create(timeoutMs: number): RedisClient;
+  create(timeoutMs: number, onReadOnly?: OnReadOnly): RedisClient;
   readonly isCluster: boolean;
   /** The client that the user passed in, if any. The backend sends commands through it and never closes it. */
   readonly userClient?: RedisClient | undefined;
@@ -51,6 +53,7 @@ export class RedisConnections {
   #failoverGate: FailoverGate | undefined;
   #disconnectCount = 0;
   #connectionError: Error | undefined;
+  #lastReadOnlyReply: { readonly error: Error; readonly at: number } | undefined;
   readonly #onDisconnect = (): void => {
     this.#disconnectCount++;
   };
@@ -86,9 +89,15 @@ export class RedisConnections {
     return this.#disconnectCount;
   }
 
-  /** The reason why connecting fails, or `undefined` once a connection is ready. */
+  /** The reason why connecting fails, or why the connections are being replaced. */
   get connectionError(): Error | undefined {
-    return this.#connectionError;
+    return this.#connectionError ?? this.readOnlyError;
+  }
+
+  /** The last READONLY reply within the operation timeout. It explains why a command that is being resent times out. */
+  get readOnlyError(): Error | undefined {
+    const reply = this.#lastReadOnlyReply;
+    return reply && systemClock.mono() - reply.at < this.timeoutMs ? reply.error : undefined;
   }
 
   /** Whether the clients of `clientFor()` pause during a Sentinel's failover. It is known once a connection is open. */
@@ -110,7 +119,9 @@ export class RedisConnections {
    * Opens a dedicated connection. SUBSCRIBE and WAIT need one, because they block other commands on their connection.
    */
   open(): RedisClient {
-    const client = this.source.create(this.timeoutMs);
+    const client = this.source.create(this.timeoutMs, (error) => {
+      this.#lastReadOnlyReply = { error, at: systemClock.mono() };
+    });
     // ioredis reconnects automatically and rejects the affected commands. Without a listener it would also log the
     // error.
     const onError = (error: Error): void => {

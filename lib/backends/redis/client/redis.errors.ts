@@ -115,9 +115,7 @@ export function toBackendError(
   const transient = !isRejected || TRANSIENT_REPLY.test(text);
   const message = isRejected
     ? (explainError(text) ?? 'Redis rejected the operation. See the cause of this error for details.')
-    : (explainError(text) ??
-      'Redis could not be reached, or the connection was lost. Check its address and that it is running. ' +
-        'A server with TLS needs a rediss:// URL, and any other server a redis:// URL.');
+    : explainConnectionFailure(cause, connectionError);
   return new LockBackendError(message, {
     ...{ key, backend: 'redis', cause: withoutCommand(isRejected ? cause : (connectionError ?? cause)) },
     // A permanent refusal, such as that of a wrong password, must not count as an outage.
@@ -155,6 +153,16 @@ const DRIVER_PREFIX = /^(Too many Cluster redirections|All sentinels are unreach
 function getErrorText(cause: unknown): string {
   const text = isNativeError(cause) ? cause.message : String(cause);
   return text.replace(DRIVER_PREFIX, '');
+}
+
+function explainConnectionFailure(cause: unknown, connectionError: unknown): string {
+  // A command that is being resent to a replica can time out between two refusals.
+  const isReplica = getErrorText(connectionError).startsWith('READONLY');
+  return (
+    explainError(getErrorText(isReplica ? connectionError : cause)) ??
+    'Redis could not be reached, or the connection was lost. Check its address and that it is running. ' +
+      'A server with TLS needs a rediss:// URL, and any other server a redis:// URL.'
+  );
 }
 
 function explainError(text: string): string | undefined {

@@ -87,7 +87,8 @@ export function createClientSource(options: RedisTarget, ioredis: Ioredis): Clie
     const settings = withServerName({ ...connection });
     return {
       isCluster: false,
-      create: (timeoutMs) => applyWorkarounds(new ioredis.Redis(getClientOptions(settings, timeoutMs))),
+      create: (timeoutMs, onReadOnly) =>
+        applyWorkarounds(new ioredis.Redis(getClientOptions(settings, timeoutMs, onReadOnly))),
     };
   }
   if (typeof url !== 'string') throw new LockOptionsError('url', 'must be a string, such as redis://localhost:6379.');

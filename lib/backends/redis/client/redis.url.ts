@@ -57,7 +57,7 @@ export function parseRedisUrl(text: string, { Redis, Cluster }: Ioredis, connect
     const options = withServerName({ ...baseOptions, ...node, db: parseDatabase(url, path) });
     return {
       isCluster: false,
-      create: (timeoutMs) => applyWorkarounds(new Redis(getClientOptions(options, timeoutMs))),
+      create: (timeoutMs, onReadOnly) => applyWorkarounds(new Redis(getClientOptions(options, timeoutMs, onReadOnly))),
     };
   }
   if (kind.toLowerCase() === '+cluster') {
@@ -67,8 +67,8 @@ export function parseRedisUrl(text: string, { Redis, Cluster }: Ioredis, connect
     const settings = { ...CLUSTER_SETTINGS, ...(connection.natMap ? { natMap: connection.natMap } : {}) };
     return {
       isCluster: true,
-      create: (timeoutMs) => {
-        const redisOptions = getClientOptions(baseOptions, timeoutMs);
+      create: (timeoutMs, onReadOnly) => {
+        const redisOptions = getClientOptions(baseOptions, timeoutMs, onReadOnly);
         return applyWorkarounds(new Cluster(nodes, { ...settings, slotsRefreshTimeout: timeoutMs, redisOptions }));
       },
     };
@@ -82,7 +82,7 @@ export function parseRedisUrl(text: string, { Redis, Cluster }: Ioredis, connect
   };
   return {
     isCluster: false,
-    create: (timeoutMs) => applyWorkarounds(new Redis(getClientOptions(options, timeoutMs))),
+    create: (timeoutMs, onReadOnly) => applyWorkarounds(new Redis(getClientOptions(options, timeoutMs, onReadOnly))),
   };
 }
 

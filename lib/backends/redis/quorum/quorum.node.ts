@@ -121,6 +121,12 @@ export class QuorumNode {
     return new NodeFailure(this.#name, cause);
   }
 
+  createTimeoutFailure(): NodeFailure {
+    const timeout = new Error('The server did not reply in time.');
+    const { readOnlyError } = this.#connections;
+    return this.createFailure(readOnlyError ? toBackendError(timeout, undefined, readOnlyError) : timeout);
+  }
+
   async #runStartupChecks(namespace: string): Promise<void> {
     const [client, operations] = [this.#client, this.#operations];
     const getKeyNames = (key: string): KeyNames => this.#getKeyNames(key);

@@ -121,8 +121,7 @@ export class Quorum {
     return time === Infinity ? undefined : time;
   }
 
-  readonly #createTimeoutError = (index: number): unknown =>
-    this.nodes[index]?.createFailure(new Error('The server did not reply in time.'));
+  readonly #createTimeoutError = (index: number): unknown => this.nodes[index]?.createTimeoutFailure();
 
   #createNoQuorumError(operation: string, key: string | undefined, votes: readonly Vote<unknown>[]): Error {
     const failures = votes.filter(hasFailure).map(({ failure }) => failure);
