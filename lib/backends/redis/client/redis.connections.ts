@@ -7,6 +7,7 @@ import { FailoverGate, usesSentinel } from '../sentinel/failover.gate.js';
 import type { OnReadOnly } from './connection.settings.js';
 import { ReadyClient } from './ready.client.js';
 import type { RedisClient } from './redis.client.js';
+import { isSentinelTimeout } from './redis.errors.js';
 import { ReplicatedClient } from './replicated.client.js';
 
 /** The ioredis exports that the backend uses. They are passed in because ioredis is an optional dependency. */
@@ -128,6 +129,10 @@ export class RedisConnections {
       if (client.status !== 'ready') this.#connectionError = getRootCause(error, this.#connectionError);
     };
     for (const event of ['error', 'node error']) client.on(event, onError);
+    // The driver emits `error` only after it has asked every Sentinel, which can take longer than a caller waits.
+    client.on('sentinelError', (error: Error) => {
+      if (isSentinelTimeout(error)) onError(error);
+    });
     client.on('ready', () => (this.#connectionError = undefined));
     client.on('ready', this.#onReady);
     client.on('end', () => {

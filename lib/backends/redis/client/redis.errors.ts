@@ -146,6 +146,13 @@ export function isSlotMigration(error: unknown): boolean {
   return error instanceof LockBackendError && /^(TRYAGAIN|ASK|MOVED) /.test(getErrorText(error.cause));
 }
 
+/** What ioredis reports after `sentinelCommandTimeout`: for one Sentinel, or when it has asked all of them. */
+const SENTINEL_TIMEOUT = /(failed to connect to sentinel|All sentinels are unreachable).* Command timed out$/;
+
+export function isSentinelTimeout(cause: unknown): boolean {
+  return isNativeError(cause) && SENTINEL_TIMEOUT.test(cause.message);
+}
+
 /** The prefix that ioredis adds to the last error when it gives up on a cluster or on all Sentinels. */
 const DRIVER_PREFIX = /^(Too many Cluster redirections|All sentinels are unreachable).*? Last error: (\w*Error: )?/;
 
@@ -156,6 +163,12 @@ function getErrorText(cause: unknown): string {
 }
 
 function explainConnectionFailure(cause: unknown, connectionError: unknown): string {
+  if (isSentinelTimeout(cause)) {
+    return (
+      'A Redis Sentinel did not reply in time. If it is far away, raise `operationTimeout` or ' +
+      '`connection.sentinelCommandTimeout`. Otherwise check its address, that it is running, and whether it uses TLS.'
+    );
+  }
   // A command that is being resent to a replica can time out between two refusals.
   const isReplica = getErrorText(connectionError).startsWith('READONLY');
   return (
