@@ -23,7 +23,11 @@ export interface LockHealthOptions {
   readonly jobsOverdueAfter?: Duration | undefined;
 }
 
+/** The write probe's share of `timeout`. It waits behind the table locks of a backup, which must not fail a readiness probe. */
+const WRITE_PROBE_SHARE = 0.25;
+
 const statuses = new WeakMap<Locker, BackendStatus>();
+const pendingProbes = new WeakMap<Locker, Promise<boolean>>();
 
 /**
  * A Terminus health indicator for the lock backend. Add it to the `providers` of the module that has the health
@@ -56,7 +60,7 @@ export class LockHealthIndicator {
     const message = await ping(locker, timeoutMs);
     if (message !== undefined) return indicator.down({ message });
     const [readOnly, overdueJobs] = await Promise.all([
-      isReadOnly(locker, timeoutMs),
+      isReadOnly(locker, WRITE_PROBE_SHARE * timeoutMs),
       limitMs === undefined ? undefined : findOverdueJobs(locker, limitMs),
     ]);
     const details = { ...(readOnly && { readOnly }), ...(overdueJobs && { overdueJobs }) };
@@ -89,12 +93,18 @@ function ping(locker: Locker, timeoutMs: number): Promise<string | undefined> {
 
 /** The server has just answered a ping, so a check that fails or is late does not make the backend `down`. */
 function isReadOnly(locker: Locker, timeoutMs: number): Promise<boolean> {
+  // Checks share a probe, because blocked ones would fill the pool and leave no connection for the ping.
+  const answer = pendingProbes.get(locker) ?? probeWrite(locker).finally(() => pendingProbes.delete(locker));
+  pendingProbes.set(locker, answer);
+  return withTimeout(answer, timeoutMs, { onTimeout: () => false });
+}
+
+function probeWrite(locker: Locker): Promise<boolean> {
   const { client, telemetry } = getProbe(locker).context;
-  const answer = client.isReadOnly().catch((error: unknown) => {
+  return client.isReadOnly().catch((error: unknown) => {
     telemetry.backgroundError('health check', error);
     return false;
   });
-  return withTimeout(answer, timeoutMs, { onTimeout: () => false });
 }
 
 /** Returns one entry for each label, with the longest delay of the jobs that share it. */

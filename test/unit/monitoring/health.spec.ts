@@ -1,11 +1,13 @@
+import { jest } from '@jest/globals';
 import { ServiceUnavailableException } from '@nestjs/common';
 import { HealthCheckService, TerminusModule } from '@nestjs/terminus';
 import { Test, type TestingModule } from '@nestjs/testing';
 import { LockModule, memory } from 'nestjs-locked';
 import { LockHealthIndicator } from 'nestjs-locked/terminus';
+import { setReadOnlyCheck } from '../../../lib/core/backend/read-only-check.js';
 import { every } from '../../../lib/core/recipes/once/schedule.js';
 import { blackhole, fails } from '../core/support/faulty-backend.js';
-import { failure, Fixture } from '../core/support/fixture.js';
+import { failure, Fixture, watch } from '../core/support/fixture.js';
 
 describe('LockHealthIndicator', () => {
   let fixture: Fixture;
@@ -42,6 +44,23 @@ describe('LockHealthIndicator', () => {
     expect(await new LockHealthIndicator(fixture.locker).pingCheck('locks', { timeout: '20ms' })).toEqual({
       locks: { status: 'down', message: 'The lock backend did not respond within 20 ms.' },
     });
+  });
+
+  test('waits a quarter of its timeout for a write probe that is blocked', async () => {
+    setReadOnlyCheck(fixture.backend, () => new Promise(() => undefined));
+    jest.useFakeTimers({ doNotFake: ['nextTick', 'setImmediate'] });
+    try {
+      const check = watch(new LockHealthIndicator(fixture.locker).pingCheck('locks'));
+      await fixture.settle();
+      jest.advanceTimersByTime(249);
+      await fixture.settle();
+      expect(check.state).toBe('pending');
+      jest.advanceTimersByTime(1);
+      await fixture.settle();
+      expect(check.value).toEqual({ locks: { status: 'up' } });
+    } finally {
+      jest.useRealTimers();
+    }
   });
 
   test('lists an overdue job without failing the check', async () => {
