@@ -1,6 +1,10 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import * as timers from 'node:timers';
 import type { Clock, ClockTimer } from './clock.js';
 import { Heap, type HeapEntry } from '../util/heap.js';
+
+/** Not the global function, which a test may have replaced before it loads this module. */
+const realSetTimeout: unknown = timers.setTimeout;
 
 interface TimerOptions {
   /** Whether the timer keeps the process alive. */
@@ -48,6 +52,8 @@ export class TimerQueue implements Clock {
   readonly #runInRootContext = AsyncLocalStorage.snapshot();
   #systemTimer: ClockTimer | undefined;
   #systemTimerAt = Infinity;
+  /** The global `setTimeout` at the time when the system timer was set. */
+  #usedSetTimeout = realSetTimeout;
 
   constructor(private readonly baseClock: Clock) {}
 
@@ -74,7 +80,8 @@ export class TimerQueue implements Clock {
   ): ClockTimer {
     const timer = new QueuedTimer(this, time, callback, keepAlive, afterIo);
     this.#timers.add(timer);
-    if (timer.at < this.#systemTimerAt) this.#setSystemTimer(timer.at);
+    if (this.#isSystemTimerDiscarded) this.#setSystemTimer((this.#timers.first ?? timer).at);
+    else if (timer.at < this.#systemTimerAt) this.#setSystemTimer(timer.at);
     if (keepAlive && this.#keepAliveCount++ === 0) this.#systemTimer?.keepAlive?.(true);
     return timer;
   }
@@ -98,9 +105,18 @@ export class TimerQueue implements Clock {
     this.#systemTimerAt = Infinity;
   }
 
+  /**
+   * Whether a test has removed the fake timers that made the system timer, which then never fires. A real timer still
+   * fires after `setTimeout` is replaced, and must be kept, because the replacement may be a stub.
+   */
+  get #isSystemTimerDiscarded(): boolean {
+    return this.#usedSetTimeout !== realSetTimeout && this.#usedSetTimeout !== setTimeout;
+  }
+
   #setSystemTimer(at: number): void {
     this.#systemTimer?.cancel();
     this.#systemTimerAt = at;
+    this.#usedSetTimeout = setTimeout;
     const fire = (): void => this.#runInRootContext(() => this.#fire());
     this.#systemTimer = this.baseClock.setTimer(fire, at - this.mono(), this.#keepAliveCount > 0);
   }
