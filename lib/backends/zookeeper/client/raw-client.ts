@@ -1,4 +1,4 @@
-import type { Socket } from 'node:net';
+import type { LookupFunction, Socket } from 'node:net';
 import type zookeeper from 'node-zookeeper-client';
 
 /** The states of `connectionManager`, as node-zookeeper-client numbers them. */
@@ -23,9 +23,11 @@ export const CODES = {
   sessionMoved: -118,
 } as const;
 
+/** The client passes this object to `net.connect()`. */
 export interface Server {
   readonly host: string;
   readonly port: number;
+  readonly lookup?: LookupFunction;
 }
 
 /** The ID and password of a session. A new connection needs both to resume the session. */
