@@ -92,6 +92,8 @@ function isUnawaited(leases: readonly InternalLease[], joined: InternalLease): b
 
 /** Returns `undefined` if the runtime gives no complete async stack trace. */
 function countWaitingCalls(): number | undefined {
+  // Bun imitates V8's API, but its traces can omit calls that are waiting.
+  if ('bun' in process.versions) return undefined;
   const frames = captureFrames();
   const [own, ...outer] = frames
     .filter((frame) => frame.isAsync() && frame.getFunctionName() === 'run')

@@ -93,6 +93,17 @@ describe('the warning about a reentrant call that its holder does not wait for',
     expectWarning('Account.slow');
   });
 
+  it('checks no call on Bun, whose stack traces make an awaited call look unawaited', async () => {
+    Object.defineProperty(process.versions, 'bun', { value: '1.5.0', configurable: true });
+    try {
+      await account.hold(() => void account.slow());
+      await until(() => account.finished === 1);
+    } finally {
+      Reflect.deleteProperty(process.versions, 'bun');
+    }
+    expect(warnings).toEqual([]);
+  });
+
   describe.each(['slow', 'quick'] as const)('with a %s call', (method) => {
     type Start = (call: () => Promise<void>) => unknown;
 
