@@ -364,6 +364,10 @@ export const DESCRIPTIONS = {
     'Row-level security is enabled on …',
     'Writes fail, and reads such as `getClaim()` miss rows. [Add a policy](../backends/sql/tables.md#row-level-security).',
   ],
+  'sql-replication-url': [
+    'The locks are kept at the top-level `url` of the DataSource',
+    'With `replication`, TypeORM ignores that `url`, so your data is in another database than the locks. Remove `url`, and [stop the old processes first](../operations/maintenance.md#move-the-locks).',
+  ],
   'store-unavailable': [
     '… cannot use its lock backend and will keep retrying',
     "A leader election or a scheduled job is paused in this process. It retries every second, and warns once per outage. After ten such warnings in a minute, the rest are counted. The message ends with the backend's error. See [The backend is down](../operations/runbook.md#the-backend-is-down).",

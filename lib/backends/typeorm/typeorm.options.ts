@@ -1,4 +1,5 @@
 import type { DataSource } from 'typeorm';
+import { parseOnWarning } from '../../core/backend/backend-warnings.js';
 import type { LockBackend } from '../../core/contract/backend.js';
 import { assertKnownOptions, parseString } from '../../core/contract/option-checks.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
@@ -10,6 +11,7 @@ import { validateFilePath } from '../sql/sqlite/sqlite.options.js';
 import { openSqliteUrl } from '../sql/sqlite/sqlite.url.js';
 import { SqliteDialect } from '../sql/sqlite/sqlite.dialect.js';
 import type { DataSourceClass } from './load-typeorm.js';
+import { warnIfUrlIsNotMaster } from './replication-url.js';
 import { toDataSourceOptions, type ServerOptions, createTypeOrmServer } from './server.pools.js';
 import { createDataSourceEngine, type SqliteDataSourceOptions } from './sqlite.engine.js';
 
@@ -85,6 +87,7 @@ function openFromOptions(
     );
   if (SERVER_TYPES.includes(type)) {
     const server = createTypeOrmServer(options as ServerOptions, DataSource);
+    warnIfUrlIsNotMaster(options as ServerOptions, parseOnWarning(backendOptions.onWarning));
     const { schema } = options as { readonly schema?: string };
     const withSchema =
       server.engine === 'postgres' ? { ...backendOptions, schema: backendOptions.schema ?? schema } : backendOptions;

@@ -94,6 +94,7 @@ export const WARNINGS = {
   'sql-prisma-engine': 'notice',
   'sql-mikro-orm-version': 'notice',
   'sql-row-level-security': 'error',
+  'sql-replication-url': 'notice',
   'store-unavailable': 'notice',
   'store-watch-failed': 'notice',
   'url-ambiguous': 'notice',
