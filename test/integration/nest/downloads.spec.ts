@@ -1,3 +1,4 @@
+import { spawn } from 'node:child_process';
 import { type EventEmitter, once } from 'node:events';
 import type { Server, ServerResponse } from 'node:http';
 import http2 from 'node:http2';
@@ -157,6 +158,27 @@ describe.each([
       await until(() => source.destroyed);
     });
 
+    it('keeps the lock until a child process has written its output, if a second destination discards it', async () => {
+      // The child starts to write when its input ends, and writes more than the pipe can buffer.
+      const script = "process.stdin.resume().on('end', () => process.stdout.write(Buffer.alloc(1 << 22)))";
+      const child = spawn(process.execPath, ['-e', script]);
+      const exited = once(child, 'exit');
+      source = child.stdout;
+      send = async (response) => {
+        const output = await reports.open();
+        output.pipe(response);
+        output.pipe(new PassThrough().resume());
+      };
+      try {
+        await cancelDownload(when);
+        await expectStillLocked();
+      } finally {
+        child.stdin.end();
+      }
+      expect(await exited).toEqual([0, null]);
+      await expectRelease();
+    });
+
     let resumed: Gate;
     /** Each starts to read the stream, and calls `onData` for each chunk. */
     const READERS: [
@@ -248,6 +270,18 @@ describe('a returned stream', () => {
     const cancel = await startDownload();
     await cancel();
     await expectStillLocked();
+  });
+
+  it('reaches the client in full beside a destination that discards it', async () => {
+    source = Readable.from([LARGE_CHUNK, LARGE_CHUNK]);
+    send = async (response) => {
+      const output = await reports.open();
+      output.pipe(response);
+      output.pipe(new PassThrough().resume());
+    };
+    const { text } = await request(app.getHttpServer()).get('/download').buffer();
+    expect(text).toHaveLength(2 * LARGE_CHUNK.length);
+    await expectRelease();
   });
 
   it('is destroyed when the last of its responses closes', async () => {
