@@ -242,7 +242,7 @@ export const DESCRIPTIONS = {
   ],
   'redis-eviction': [
     'Redis may evict locks',
-    'When its memory is full, Redis may delete a lock that is held. Set `maxmemory-policy` to `noeviction`, or use another server for locks.',
+    'When its memory is full, Redis may delete a lock that is held. Set `maxmemory-policy` to `noeviction`, or [move the locks](../operations/maintenance.md#move-the-locks) to another server.',
   ],
   'redis-key-prefix': [
     'Locks ignore the keyPrefix … of the node-redis client',

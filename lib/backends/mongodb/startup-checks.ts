@@ -69,7 +69,8 @@ async function checkUpdate(collection: LockCollection): Promise<void> {
   if (document?.['comparesBytes'] !== true) {
     throw createPermanentError(
       `The MongoDB collection '${collection.namespace}' has a default collation, so different keys, such as 'a' and 'A', could be the same lock. ` +
-        'Recreate the collection without a collation, or set `collection` to another name.',
+        'Recreate the collection without a collation, or set `collection` to another name. ' +
+        'Stop the processes that use it first.',
     );
   }
 }

@@ -134,7 +134,8 @@ function parseRecipe({ recipe = 'mutex', root, pathOf }: ZookeeperLockOptions): 
   throw new LockOptionsError(
     'recipe',
     "is 'read-write-lock', which does not exclude 'mutex' locks on the same path. " +
-      "Set `root` or `pathOf` to a path that no 'mutex' lock uses.",
+      "Set `root` or `pathOf` to a path that no 'mutex' lock uses. If that moves existing locks, stop the old " +
+      'processes first.',
   );
 }
 

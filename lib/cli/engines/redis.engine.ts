@@ -35,7 +35,9 @@ async function checkMaster(master: RedisClient): Promise<Finding[]> {
 }
 
 function checkEviction(policy: string | undefined, limit: string | undefined): Finding {
-  const fix = 'Set maxmemory-policy to noeviction, or use another server for locks.';
+  const fix =
+    'Set maxmemory-policy to noeviction, or use another server for locks. ' +
+    'To move the locks, stop the old processes first.';
   if (policy === undefined) return createFinding('eviction', 'unknown', 'The server does not report its policy.', fix);
   if (policy === 'noeviction') return createFinding('eviction', 'ok', 'maxmemory-policy is noeviction.');
   if (limit === '0') return createFinding('eviction', 'ok', 'There is no memory limit, so Redis evicts nothing.');

@@ -50,6 +50,7 @@ describe.each(MODES)('a value of another type in the Redis key of a lock, %j', (
       const { message } = error as LockBackendError;
       expect(message).toContain(`key of this lock holds a ${type},`);
       expect(message).toMatch(/`prefix` or `keyOf`/);
+      expect(message).toContain('stop the old processes first');
       expect(acquire).toHaveBeenCalledTimes(1);
     });
 

@@ -13,7 +13,8 @@ const KNOWN_ERRORS: readonly (readonly [RegExp, string])[] = [
   [
     /^WRONGTYPE ([\w-]+)$/,
     'The Redis key of this lock holds a $1, but a lock must be a string (Redisson locks, for example, are hashes). ' +
-      'The key was not changed. Choose another key name with `prefix` or `keyOf`, or delete the existing key.',
+      'The key was not changed. Choose another key name with `prefix` or `keyOf`, or delete the existing key. ' +
+      'Another name moves the locks, so stop the old processes first.',
   ],
   [
     /^WRONGTYPE/,
@@ -65,7 +66,8 @@ const KNOWN_ERRORS: readonly (readonly [RegExp, string])[] = [
   ],
   [
     /^CROSSSLOT/,
-    'The Redis keys of this lock are in different hash slots. Use `keyOf` to give each lock name one {tag}.',
+    'The Redis keys of this lock are in different hash slots. Use `keyOf` to give each lock name one {tag}. ' +
+      'That moves the locks, so stop the old processes first.',
   ],
   [
     /^READONLY/,

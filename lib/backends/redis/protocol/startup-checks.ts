@@ -59,7 +59,7 @@ export async function runStartupChecks(options: StartupCheckOptions): Promise<vo
     if (policy !== '' && policy !== 'noeviction' && getInfoField(info, 'maxmemory') !== '0') {
       const warning =
         `Redis may evict locks, because its maxmemory-policy is ${policy}. ` +
-        'Set the policy to noeviction, or use another server for locks.';
+        'Set the policy to noeviction, or use another server for locks. To move the locks, stop the old processes first.';
       if (strict) throw createStartupError(warning);
       onWarning('redis-eviction', warning);
     }

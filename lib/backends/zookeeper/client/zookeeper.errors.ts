@@ -7,7 +7,8 @@ const BACKEND_NAME = 'zookeeper';
 const MESSAGES_BY_CODE: Readonly<Record<number, string>> = {
   [CODES.noAuth]:
     'ZooKeeper denied access to a znode. Locks need the create, read, write and delete permissions on the lock root ' +
-    'and below. Use the credentials that created those znodes, or set a different `root`.',
+    'and below. Use the credentials that created those znodes, or add the new ones to their ACLs. ' +
+    'Keep `root`, because locks under different roots do not exclude each other.',
   [CODES.invalidAcl]:
     'ZooKeeper rejected the ACL because the connection is not authenticated. ' +
     'Check the user name and password in the URL.',

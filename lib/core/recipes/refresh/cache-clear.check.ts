@@ -27,7 +27,7 @@ export function warnIfClearDeletesLocks(cache: unknown, { backend, strict }: Loc
     const message =
       'Calling clear() on the cache would delete held locks and job records, because the cache has no namespace and ' +
       `shares the Redis database ${address.server}/${String(address.database)} with the locks. Give the cache a ` +
-      "`namespace`, as in createKeyv(url, { namespace: 'cache' }) from @keyv/redis, or use another database.";
+      "`namespace`, as in createKeyv(url, { namespace: 'cache' }) from @keyv/redis, or move the cache to another database.";
     strict?.check('cache-clear-deletes-locks', message);
     if (!reportedAdapters.has(adapter)) warn('cache-clear-deletes-locks', message);
     reportedAdapters.add(adapter);

@@ -97,6 +97,7 @@ describe('the startup checks of the MongoDB backend', () => {
   ])('fails on a collection whose collation %s', async (_, collation) => {
     await db.createCollection('nestjs_locked', { collation });
     await expectStartupError(server.url, 'has a default collation');
+    await expectStartupError(server.url, 'Stop the processes that use it first');
   });
 
   it('fails on a server that refuses update pipelines (imitated by a fail point)', async () => {

@@ -48,6 +48,7 @@ describe('redis: startup checks', () => {
     await server.administer((admin) => admin.config('SET', 'maxmemory', '100mb'));
     const { warnings, error } = await pingOnce(server.url);
     expect([warnings, error]).toEqual([[expect.stringContaining('allkeys-lru')], undefined]);
+    expect(warnings[0]).toContain('stop the old processes first');
     const strict = await pingOnce(server.url, { strict: true });
     expect(strict.error).toMatchObject({ code: 'LOCK_BACKEND', outcome: 'not-applied', transient: false });
     await server.administer((admin) => admin.config('SET', 'maxmemory-policy', 'noeviction'));

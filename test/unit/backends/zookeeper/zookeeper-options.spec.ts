@@ -111,6 +111,11 @@ describe('zookeeper() options', () => {
     expect(getError({ url, ...invalid })).toMatchObject({ code: 'LOCK_OPTIONS', option });
   });
 
+  it('says that the path for another recipe moves the locks', () => {
+    const message = expect.stringMatching(/`root` or `pathOf`.*stop the old processes first/);
+    expect(getError({ url, recipe: 'read-write-lock' })).toMatchObject({ message });
+  });
+
   it('rejects a session timeout below two seconds in production', () => {
     expect(getError({ url, session: '1s' })).toBeUndefined();
     process.env['NODE_ENV'] = 'production';
