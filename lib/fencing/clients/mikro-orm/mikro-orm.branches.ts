@@ -14,6 +14,7 @@ import type { StatementMonitor } from '../../transaction/statements/statement.mo
 import { CollectionKeeper } from './mikro-orm.collections.js';
 import { ColumnKeeper } from './mikro-orm.columns.js';
 import { type Entity, type EntityOwner, findManaged, getState } from './mikro-orm.entity.js';
+import { ChangeSetGroups } from './mikro-orm.groups.js';
 import { PendingKeeper, schedule } from './mikro-orm.pending.js';
 import { type ChangeSet, getUnitOfWork, isDeletion, type ReportConflict } from './mikro-orm.unit-of-work.js';
 
@@ -30,8 +31,7 @@ interface Flush {
   readonly pending: PendingKeeper;
   readonly columns: ColumnKeeper;
   readonly collections: CollectionKeeper;
-  /** The change sets whose hooks are directly followed by those of another one. */
-  readonly followed: Set<ChangeSet>;
+  readonly groups: ChangeSetGroups;
   hasSucceeded: boolean;
 }
 
@@ -167,7 +167,7 @@ export class FlushGuard {
         if (em === this.#em && !this.#isStopped) this.#startFlush();
       },
       onFlush: inFlush((flush) => this.#planFlush(flush)),
-      beforeUpdate: inFlush(({ columns }, changeSet) => columns.watch(changeSet)),
+      beforeUpdate: inFlush(watchChangeSet),
       afterCreate: inFlush(finishChangeSet),
       afterUpdate: inFlush(finishChangeSet),
       afterDelete: inFlush(finishChangeSet),
@@ -182,17 +182,13 @@ export class FlushGuard {
       pending: new PendingKeeper(this.#em, this.#reportConflict),
       columns: new ColumnKeeper(this.#em, this.#reportConflict),
       collections: new CollectionKeeper(this.#em, this.#reportConflict),
-      followed: new Set(),
+      groups: new ChangeSetGroups(),
       hasSucceeded: false,
     };
   }
 
   #planFlush(flush: Flush): void {
-    const changeSets = getUnitOfWork(this.#em).getChangeSets();
-    for (const [index, changeSet] of changeSets.entries()) {
-      flush.columns.watch(changeSet);
-      if (shareStatement(changeSet, changeSets[index + 1])) flush.followed.add(changeSet);
-    }
+    for (const changeSet of getUnitOfWork(this.#em).getChangeSets()) watchChangeSet(flush, changeSet);
     flush.pending.begin();
     flush.collections.noteWritten();
     noteChanges(flush);
@@ -233,14 +229,15 @@ export class FlushGuard {
   }
 }
 
-function shareStatement({ type, entity }: ChangeSet, next: ChangeSet | undefined): boolean {
-  return next?.type === type && getState(next.entity).__meta === getState(entity).__meta;
+function watchChangeSet({ columns, groups }: Flush, changeSet: ChangeSet): void {
+  columns.watch(changeSet);
+  groups.append(changeSet);
 }
 
 function finishChangeSet(flush: Flush, changeSet: ChangeSet): void {
   flush.columns.finish(changeSet);
-  // The remaining steps look at every entity, so they run once for each statement.
-  if (flush.followed.has(changeSet)) return;
+  // The remaining steps look at every entity, so they run once for each group.
+  if (flush.groups.isFollowed(changeSet)) return;
   // The last deletions follow the collections, and the early ones are followed by an INSERT.
   if (!isDeletion(changeSet)) flush.collections.noteWritten();
   noteChanges(flush);

@@ -94,10 +94,12 @@ export class PendingKeeper {
   /** Returns the work that other branches have added. A changed entity is included so that a query flushes it first. */
   listAdded(): Pending {
     const uow = this.#uow;
+    // In MikroORM 6, `shouldAutoFlush()` looks at every entity of the type, so it runs once for each type.
+    const types = new Set([...uow.getPersistStack()].map((entity) => getState(entity).__meta));
+    const queuedTypes = new Set([...types].filter((type) => uow.shouldAutoFlush(type)));
     const isAdded = (entity: Entity): boolean => {
       if (isNew(entity)) return !this.#ownCreations.has(entity);
-      const isTypeQueued = uow.shouldAutoFlush(getState(entity).__meta);
-      return isTypeQueued && isChanged(this.#em, entity);
+      return queuedTypes.has(getState(entity).__meta) && isChanged(this.#em, entity);
     };
     return {
       persisted: [...uow.getPersistStack()].filter(isAdded),
