@@ -3,6 +3,8 @@
 //
 // A guard follows each flush as a subscriber, and leaves such a change pending for the next one. If that is impossible,
 // the transaction fails. Only the managers of a transaction in which a method has joined get a guard.
+//
+// docs/internals/mikro-orm-flush.md shows the order of a flush, and what the guard does at each step.
 
 import { isPromise } from 'node:util/types';
 import { LockUsageError } from '../../../core/contract/errors.js';
@@ -13,13 +15,15 @@ import type { Methods } from '../../transaction/client/transaction-client.js';
 import type { StatementMonitor } from '../../transaction/statements/statement.monitor.js';
 import { CollectionKeeper } from './mikro-orm.collections.js';
 import { ColumnKeeper } from './mikro-orm.columns.js';
-import { type Entity, type EntityOwner, findManaged, getState } from './mikro-orm.entity.js';
+import { type Entity, type EntityOwner, findManaged, getState, isNew } from './mikro-orm.entity.js';
 import { ChangeSetGroups } from './mikro-orm.groups.js';
 import { PendingKeeper, schedule } from './mikro-orm.pending.js';
 import { type ChangeSet, getUnitOfWork, isDeletion, type ReportConflict } from './mikro-orm.unit-of-work.js';
 
 type EventManager = Methods<'registerSubscriber', void> & Methods<'hasListeners', boolean>;
-export type GuardedManager = EntityOwner & Methods<'getEventManager', EventManager>;
+export type GuardedManager = EntityOwner &
+  Methods<'getEventManager', EventManager> &
+  Methods<'getEntityFactory', object>;
 
 interface FlushEvent {
   readonly em: object;
@@ -127,11 +131,17 @@ export class FlushGuard {
     const uow = getUnitOfWork(em);
     const consequence = "a change can be lost if it is made during another branch's flush";
     if (!checkInternals('MikroORM', uow, ['postCommitCleanup'], consequence)) return;
+    const factory = em.getEntityFactory();
+    if (!checkInternals('MikroORM', factory, ['mergeData'], consequence)) return;
     addInterceptor(uow, 'postCommitCleanup', (_, cleanUp) => this.#cleanUp(cleanUp));
     // This uses the same cleanup, and must discard everything.
     addInterceptor(uow, 'clear', (_, clear) => {
       this.#forgetFlush();
       return clear();
+    });
+    addInterceptor<[meta: unknown, entity: Entity]>(factory, 'mergeData', (args, merge) => {
+      if (this.#flush) this.#flush.columns.watchMerge(args[1], () => merge(...args));
+      else merge(...args);
     });
     this.#subscribe();
   }
@@ -205,12 +215,13 @@ export class FlushGuard {
   #noteEntity({ em, entity }: FlushEvent): void {
     const flush = this.#flush;
     if (!flush) return;
+    // `em.refresh()` loads the row in a fork.
+    const managed = isNew(entity) ? undefined : findManaged(this.#em, entity);
     if (flush.pending.identifyCaller() === 'flush') {
       flush.pending.ignoreCreation(entity);
-    } else if (em !== this.#em) {
-      // `em.refresh()` loads the row in a fork.
-      const reloaded = findManaged(this.#em, entity);
-      if (reloaded) flush.columns.noteReload(reloaded);
+      if (managed) flush.columns.noteReloadByHook(managed, entity);
+    } else if (managed && em !== this.#em) {
+      flush.columns.noteReload(managed);
     }
   }
 

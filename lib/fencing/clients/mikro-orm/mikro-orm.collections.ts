@@ -30,6 +30,8 @@ export class CollectionKeeper {
   readonly #written = new Map<Collection, Contents>();
   /** The collections with changes that the flush does not write, before it has marked them as stored. */
   readonly #unwritten = new Map<Collection, Contents>();
+  /** The items that the flush has marked as stored after writing a collection. A later query may add to them. */
+  readonly #marked = new Map<Collection, readonly Entity[] | undefined>();
 
   constructor(em: EntityOwner, reportConflict: ReportConflict) {
     this.#em = em;
@@ -44,6 +46,7 @@ export class CollectionKeeper {
       const contents = readContents(collection);
       this.#written.set(collection, contents);
       this.#unwritten.delete(collection);
+      this.#marked.delete(collection);
       const isUnusable = (item: Entity): boolean => {
         const getsNoRow = isNew(item) && !planned.has(item);
         if (!getsNoRow) return false;
@@ -59,6 +62,10 @@ export class CollectionKeeper {
     // An extra update can add a collection without any event.
     for (const collection of getUnitOfWork(this.#em).getCollectionUpdates().filter(isStoredSeparately))
       if (!this.#written.has(collection)) this.#written.set(collection, readContents(collection));
+    for (const [collection, { snapshot }] of this.#written) {
+      const current = collection.getSnapshot();
+      if (current !== snapshot && !this.#marked.has(collection)) this.#marked.set(collection, current);
+    }
     for (const collection of listEntities(this.#em).flatMap(listCollections)) {
       if (!collection.isDirty() || !isStoredSeparately(collection)) continue;
       const written = this.#written.get(collection);
@@ -68,8 +75,8 @@ export class CollectionKeeper {
     // Until the flush has inserted the new items of a cycle, the entity has an empty substitute, which the flush drops.
     for (const [entity, name, original] of getUnitOfWork(this.#em).getExtraUpdates()) {
       const current = typeof name === 'string' ? entity[name] : undefined;
-      const isSubstitute = isCollection(current) && current !== original;
-      if (isSubstitute && current.isDirty()) this.#reportChange(current);
+      const isSubstitute = isCollection(current) && isCollection(original) && current !== original;
+      if (isSubstitute && hasOwnChanges(current, original)) this.#reportChange(current);
     }
   }
 
@@ -82,7 +89,7 @@ export class CollectionKeeper {
       if (collection.property.kind !== 'm:n') continue;
       const wasLoadedMeanwhile = collection.isInitialized() !== isInitialized;
       if (wasLoadedMeanwhile) continue;
-      const markedAsStored = this.#unwritten.get(collection)?.snapshot ?? collection.getSnapshot();
+      const markedAsStored = this.#marked.get(collection) ?? collection.getSnapshot();
       // It is unknown whether the flush has read the collection before or after such a change.
       if (!haveSameItems(listRemaining(items), listRemaining(markedAsStored))) this.#reportChange(collection);
     }
@@ -131,6 +138,14 @@ export class CollectionKeeper {
 
 function isStoredSeparately(collection: Collection): boolean {
   return collection.property.kind === 'm:n' || collection.getSnapshot() === undefined;
+}
+
+/** Loading the other side also makes a substitute dirty, but only with items that the original has. */
+function hasOwnChanges(substitute: Collection, original: Collection): boolean {
+  if (!substitute.isDirty()) return false;
+  const items = substitute.getItems(false);
+  const hasRemoval = items.length === 0 || substitute.getSnapshot() === undefined;
+  return hasRemoval || items.some((item) => !original.contains(item, false));
 }
 
 function readContents(collection: Collection): Contents {

@@ -1,7 +1,14 @@
 // After a statement, MikroORM takes the entity's current values for the stored ones, and overwrites some with what the
 // database has returned. Both steps would lose a value that another branch has assigned since the flush began.
 
-import { type Entity, type EntityOwner, getState, listEntities, type Values } from './mikro-orm.entity.js';
+import {
+  type Entity,
+  type EntityOwner,
+  getState,
+  listEntities,
+  listReloadedOwners,
+  type Values,
+} from './mikro-orm.entity.js';
 import { type ChangeSet, getUnitOfWork, isDeletion, type ReportConflict } from './mikro-orm.unit-of-work.js';
 
 /** A value that is newer than the statement. */
@@ -27,6 +34,8 @@ export class ColumnKeeper {
   readonly #reportConflict: ReportConflict;
   /** The values of each entity at the steps at which the flush reads it. */
   readonly #samples = new Map<Entity, Values[]>();
+  /** The values that queries have put into each entity. They come from its row, so they are no assignments. */
+  readonly #loaded = new Map<Entity, Values>();
   readonly #writes = new Map<ChangeSet, Write>();
 
   constructor(em: EntityOwner, reportConflict: ReportConflict) {
@@ -39,9 +48,22 @@ export class ColumnKeeper {
   watch(changeSet: ChangeSet): void {
     if (isDeletion(changeSet)) return;
     this.#sample(changeSet.entity);
+    this.#forgetReplacedLoads(changeSet.entity);
     if (this.#writes.has(changeSet)) return;
     const snapshot = getState(changeSet.entity).__originalEntityData;
     this.#writes.set(changeSet, { changeSet, snapshot, assignments: [], isReloaded: false });
+  }
+
+  /** Runs `merge`, with which a query fills in an entity that is loaded already. */
+  watchMerge(entity: Entity, merge: () => void): void {
+    const before = this.#em.getComparator().prepareEntity(entity);
+    merge();
+    this.#addLoaded(entity, this.#readDifferences(entity, before));
+  }
+
+  /** @param reloaded The entity with the values of its row, or its copy in a fork. */
+  noteReloadByHook(entity: Entity, reloaded: Entity): void {
+    this.#addLoaded(entity, this.#em.getComparator().prepareEntity(reloaded));
   }
 
   noteReload(entity: Entity): void {
@@ -71,9 +93,14 @@ export class ColumnKeeper {
 
   /** The flush will put back the values that it has taken out of an entity, so those must be the newest ones. */
   refreshExtraUpdates(): void {
-    for (const [entity, names, values] of getUnitOfWork(this.#em).getExtraUpdates()) {
+    for (const [entity, names, values, origin] of getUnitOfWork(this.#em).getExtraUpdates()) {
       if (!Array.isArray(names) || !Array.isArray(values)) continue;
-      for (const [index, name] of names.entries()) if (entity[name] !== undefined) values[index] = entity[name];
+      for (const [index, name] of names.entries()) {
+        if (entity[name] === undefined) continue;
+        // The payload has the column's default if the INSERT has returned it.
+        const isAssigned = this.#listAssigned(entity, origin?.payload ?? {}).includes(name);
+        if (isAssigned) values[index] = entity[name];
+      }
     }
   }
 
@@ -97,6 +124,16 @@ export class ColumnKeeper {
     this.#samples.set(entity, [...earlier, this.#em.getComparator().prepareEntity(entity)]);
   }
 
+  #addLoaded(entity: Entity, values: Values): void {
+    this.#loaded.set(entity, { ...this.#loaded.get(entity), ...values });
+  }
+
+  /** If the entity gets such a value later, a branch has assigned it. */
+  #forgetReplacedLoads(entity: Entity): void {
+    const loaded = this.#loaded.get(entity);
+    if (loaded) for (const name of this.#listDifferences(entity, loaded)) Reflect.deleteProperty(loaded, name);
+  }
+
   #restoreAssignments({ changeSet, assignments }: Write): void {
     const returned = assignments.filter(({ name, sent }) => changeSet.payload[name] !== sent);
     if (returned.length === 0) return;
@@ -111,18 +148,32 @@ export class ColumnKeeper {
   /** Returns the properties that have changed during the flush, and differ from what it writes. */
   #listUnwritten(changeSet: ChangeSet): string[] {
     const { entity } = changeSet;
-    const differences = this.#listDifferences(entity, getStored(changeSet));
+    const differences = this.#listAssigned(entity, getStored(changeSet));
     if (differences.length === 0) return [];
     // A subscriber may edit the payload, which then differs from an unchanged entity.
     const changed = (this.#samples.get(entity) ?? []).flatMap((sample) => this.#listDifferences(entity, sample));
-    return differences.filter((name) => changed.includes(name));
+    // In MikroORM 6, loading the old owner's collection moves the entity back to it.
+    const reloadedOwners = listReloadedOwners(entity);
+    return differences.filter((name) => changed.includes(name) && !reloadedOwners.includes(name));
+  }
+
+  /** Returns the properties that differ from `stored`, and from what a query has loaded. */
+  #listAssigned(entity: Entity, stored: Values): string[] {
+    const differences = this.#listDifferences(entity, stored);
+    const loaded = this.#loaded.get(entity);
+    if (!loaded || differences.length === 0) return differences;
+    const replaced = this.#listDifferences(entity, loaded);
+    return differences.filter((name) => !(name in loaded) || replaced.includes(name));
   }
 
   #listDifferences(entity: Entity, values: Values): string[] {
+    return Object.keys(this.#readDifferences(entity, values));
+  }
+
+  /** Returns the entity's current values that differ from `values`. */
+  #readDifferences(entity: Entity, values: Values): Values {
     const comparator = this.#em.getComparator();
-    return Object.keys(
-      comparator.diffEntities(getState(entity).__meta.class, values, comparator.prepareEntity(entity)),
-    );
+    return comparator.diffEntities(getState(entity).__meta.class, values, comparator.prepareEntity(entity));
   }
 }
 

@@ -158,6 +158,20 @@ export function listEntities(em: EntityOwner): Entity[] {
   return [...entities];
 }
 
+/**
+ * Returns the entity's many-to-one properties that agree with a freshly loaded collection. Moving or removing an entity
+ * takes it out of its owner's collection, and only loading puts it back without making the collection dirty.
+ */
+export function listReloadedOwners(entity: Entity): string[] {
+  const isReloaded = ({ kind, name, inversedBy }: Property): boolean => {
+    const collection = kind === 'm:1' && inversedBy ? getTarget(entity[name])?.[inversedBy] : undefined;
+    return isCollection(collection) && !collection.isDirty() && collection.contains(entity, false);
+  };
+  return getState(entity)
+    .__meta.relations.filter(isReloaded)
+    .map(({ name }) => name);
+}
+
 export function isNew(entity: Entity): boolean {
   const { __initialized: isInitialized, __originalEntityData: snapshot } = getState(entity);
   return isInitialized && !snapshot;

@@ -4,10 +4,9 @@ import {
   type Entity,
   type EntityOwner,
   getState,
-  getTarget,
   isChanged,
-  isCollection,
   isNew,
+  listReloadedOwners,
   type Metadata,
 } from './mikro-orm.entity.js';
 import {
@@ -78,10 +77,11 @@ export class PendingKeeper {
   /** The flush deletes an entity even if its removal has been cancelled since. */
   checkDeletions(): void {
     const isWaiting = (entity: Entity): boolean => getState(entity).__managed === true;
-    const isCancelled = (entity: Entity): boolean => !this.#uow.getRemoveStack().has(entity) && !isReloadedItem(entity);
-    const rescued =
-      this.#deleted.find((entity) => isWaiting(entity) && isCancelled(entity)) ??
-      this.#deletedOrphans.find((entity) => isWaiting(entity) && !this.#uow.getOrphanRemoveStack().has(entity));
+    const cancelled = [
+      ...this.#deleted.filter((entity) => !this.#uow.getRemoveStack().has(entity)),
+      ...this.#deletedOrphans.filter((entity) => !this.#uow.getOrphanRemoveStack().has(entity)),
+    ];
+    const rescued = cancelled.find((entity) => isWaiting(entity) && !isReloadedItem(entity));
     if (rescued) this.#reportConflict(rescued, 'cancelled the removal of');
   }
 
@@ -150,15 +150,9 @@ export class PendingKeeper {
   }
 }
 
-/**
- * MikroORM 7 persists the items of a collection that it loads, which is no request to keep them. A removal takes an
- * entity out of its owner's collection, and only loading puts it back without making the collection dirty.
- */
+/** Loading a collection cancels the removal of its items, which is no request to keep them. */
 function isReloadedItem(entity: Entity): boolean {
-  return getState(entity).__meta.relations.some(({ kind, name, inversedBy }) => {
-    const collection = kind === 'm:1' && inversedBy ? getTarget(entity[name])?.[inversedBy] : undefined;
-    return isCollection(collection) && !collection.isDirty() && collection.getItems(false).includes(entity);
-  });
+  return listReloadedOwners(entity).length > 0;
 }
 
 export function schedule(uow: UnitOfWork, { persisted, removed, orphans }: Pending): void {

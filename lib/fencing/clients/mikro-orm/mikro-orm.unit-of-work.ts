@@ -15,7 +15,7 @@ export interface ChangeSet {
 }
 
 /** Values that a flush has taken out of an entity, such as unique ones, to write them with a later statement. */
-type ExtraUpdate = readonly [entity: Entity, names: string | string[], values: unknown];
+type ExtraUpdate = readonly [entity: Entity, names: string | string[], values: unknown, origin?: ChangeSet];
 
 export type UnitOfWork = ReturnType<EntityOwner['getUnitOfWork']> & {
   persist(entity: Entity, visited: undefined, options: { cascade: false }): void;
