@@ -220,6 +220,7 @@ export class FlushGuard {
     if (flush.pending.identifyCaller() === 'flush') {
       flush.pending.ignoreCreation(entity);
       if (managed) flush.columns.noteReloadByHook(managed, entity);
+      if (managed === entity) flush.pending.noteReloadByHook(entity);
     } else if (managed && em !== this.#em) {
       flush.columns.noteReload(managed);
     }

@@ -32,6 +32,7 @@ export class PendingKeeper {
   /** The new entities that the flush has seen, and those that its hooks have created, which MikroORM discards. */
   #ownCreations: Set<Entity>;
   #ownRemovals: Set<Entity>;
+  readonly #reloadedByHook = new Set<Entity>();
   #insertions: ChangeSet[] = [];
   #deleted: Entity[] = [];
   #deletedOrphans: Entity[] = [];
@@ -74,6 +75,11 @@ export class PendingKeeper {
     this.#ownCreations.add(entity);
   }
 
+  /** Reloading an orphan gives it back to its owner, which is no request to keep it. */
+  noteReloadByHook(entity: Entity): void {
+    this.#reloadedByHook.add(entity);
+  }
+
   /** The flush deletes an entity even if its removal has been cancelled since. */
   checkDeletions(): void {
     const isWaiting = (entity: Entity): boolean => getState(entity).__managed === true;
@@ -81,7 +87,8 @@ export class PendingKeeper {
       ...this.#deleted.filter((entity) => !this.#uow.getRemoveStack().has(entity)),
       ...this.#deletedOrphans.filter((entity) => !this.#uow.getOrphanRemoveStack().has(entity)),
     ];
-    const rescued = cancelled.find((entity) => isWaiting(entity) && !isReloadedItem(entity));
+    const isReloaded = (entity: Entity): boolean => this.#reloadedByHook.has(entity) || isReloadedItem(entity);
+    const rescued = cancelled.find((entity) => isWaiting(entity) && !isReloaded(entity));
     if (rescued) this.#reportConflict(rescued, 'cancelled the removal of');
   }
 

@@ -43,8 +43,9 @@ const READS = {
     em.find(meta.class, { id: { $in: [entity.id] } }, { populate: ['*'] }),
   'its entity with relations and refresh': ({ entity, meta }) =>
     em.findOne(meta.class, entity.id, { populate: listRelations(meta), refresh: true }),
-  'its collections': async ({ entity }) => {
-    for (const value of Object.values(entity)) if (isCollection(value)) await value.init();
+  'its collections': async ({ entity, meta }) => {
+    const collections = meta.relations.filter(({ kind }) => kind !== 'm:1');
+    for (const { name } of collections) await Reflect.get(entity, /** @type {string} */ (name)).init();
   },
   'its entity in a fork': ({ entity, meta }) =>
     em.fork({ keepTransactionContext: true }).findOne(meta.class, entity.id),
@@ -62,8 +63,6 @@ const READS = {
 const createFolder = (/** @type {number} */ id) => em.create(Folder, { id, code: null }, { partial: true });
 const listRelations = (/** @type {EventArgs<{ id: number }>['meta']} */ meta) =>
   /** @type {never[]} */ (meta.relations.map(({ name }) => name));
-/** @type {(value: unknown) => value is Folder['tags']} */
-const isCollection = (value) => value instanceof Object && 'loadItems' in value;
 const createTag = (/** @type {number} */ id) => em.create(Tag, { id }, { partial: true });
 const findFile = (/** @type {Folder} */ folder) => em.findOne(File, { folder }, { orderBy: { id: 'asc' } });
 

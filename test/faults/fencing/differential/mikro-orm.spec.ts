@@ -95,6 +95,10 @@ const HOOK_EXAMPLES = {
     ['tags: create', 0],
     ['files: orphan', 0],
   ),
+  'deletes an orphan that a hook reloads': withHook('beforeDelete', 'its entity with relations and refresh', [
+    'files: orphan',
+    0,
+  ]),
   'deletes an orphan whose owner a hook loads': withHook(
     'afterUpdate',
     'its collections',

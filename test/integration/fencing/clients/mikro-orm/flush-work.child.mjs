@@ -39,9 +39,7 @@ async function takeCallCount() {
  * @param {number} rows
  */
 async function countCalls(run, program, rows) {
-  await library.reset(`
-    INSERT INTO folders (id) SELECT generate_series(1, ${rows});
-    INSERT INTO files (id) SELECT generate_series(1, ${rows})`);
+  await library.reset(`INSERT INTO folders (id) SELECT generate_series(1, ${rows})`);
   await takeCallCount();
   await run(async () => {
     await PROGRAMS[program](rows);

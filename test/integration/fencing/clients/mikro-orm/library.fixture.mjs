@@ -10,7 +10,7 @@ import { importFrom } from '../open-client.mjs';
  * @import { Collection, EventSubscriber } from '@mikro-orm/core'
  * @typedef {{ id: number, size?: number, code?: string | null, parent?: Folder | null, updates?: number }} FolderRow
  * @typedef {FolderRow & { origin?: Folder | null, files: Collection<File>, tags: Collection<Tag> }} Folder
- * @typedef {{ id: number, size?: number, folder?: Folder | null }} File
+ * @typedef {{ id: number, size?: number, folder: Folder }} File
  * @typedef {{ id: number, folders: Collection<Folder> }} Tag
  * @typedef {{ url: string, version: number, build: string }} Options `build` is the folder of the package under test.
  * @typedef {() => Promise<unknown>} Work
@@ -44,7 +44,7 @@ function defineEntities(EntitySchema) {
   const File = new EntitySchema({
     name: 'File',
     tableName: 'files',
-    properties: { id, size, folder: { kind: 'm:1', entity: () => Folder, inversedBy: 'files', nullable: true } },
+    properties: { id, size, folder: { kind: 'm:1', entity: () => Folder, inversedBy: 'files' } },
   });
   /** @type {import('@mikro-orm/core').EntitySchema<Tag>} */
   const Tag = new EntitySchema({
@@ -73,7 +73,7 @@ async function startApplication(build, em) {
       await work();
     }
   }
-  const locked = Locked('library', { transaction: true, reentrant: true });
+  const locked = /** @type {MethodDecorator} */ (Locked('library', { transaction: true, reentrant: true }));
   const method = Object.getOwnPropertyDescriptor(Service.prototype, 'run');
   Object.defineProperty(Service.prototype, 'run', Reflect.decorate([locked], Service.prototype, 'run', method));
   const backend = memory({ singleProcess: true });
