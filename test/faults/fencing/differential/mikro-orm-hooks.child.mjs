@@ -23,7 +23,7 @@ const { em, Folder, File, Tag } = library;
 const ROWS = `
   INSERT INTO folders (id, size, code, parent_id) VALUES (1, 10, 'a', NULL), (2, 20, NULL, 1);
   INSERT INTO files (id, size, folder_id) VALUES (1, 1, 1), (2, 2, 1), (3, 3, 2), (4, 4, 2);
-  INSERT INTO tags VALUES (1), (2), (3);
+  INSERT INTO library_tags VALUES (1), (2), (3);
   INSERT INTO folders_tags (folder_id, tag_id) VALUES (1, 1), (2, 2)`;
 
 const EVENTS = /** @type {const} */ ([

@@ -17,7 +17,7 @@ import { importFrom } from '../open-client.mjs';
  * @typedef {(work: Work, subscribers?: EventSubscriber[]) => Promise<void>} Run
  */
 
-const TABLES = ['folders_tags', 'files', 'tags', 'folders'];
+const TABLES = ['folders_tags', 'files', 'library_tags', 'folders'];
 
 /** @param {typeof import('@mikro-orm/core').EntitySchema} EntitySchema */
 function defineEntities(EntitySchema) {
@@ -49,7 +49,7 @@ function defineEntities(EntitySchema) {
   /** @type {import('@mikro-orm/core').EntitySchema<Tag>} */
   const Tag = new EntitySchema({
     name: 'Tag',
-    tableName: 'tags',
+    tableName: 'library_tags',
     properties: { id, folders: { kind: 'm:n', entity: () => Folder, mappedBy: 'tags' } },
   });
   return { Folder, File, Tag };
