@@ -140,6 +140,7 @@ export class FlushGuard {
       return clear();
     });
     addInterceptor<[meta: unknown, entity: Entity]>(factory, 'mergeData', (args, merge) => {
+      this.#flush?.pending.noteLoad(args[1]);
       if (this.#flush) this.#flush.columns.watchMerge(args[1], () => merge(...args));
       else merge(...args);
     });
@@ -220,7 +221,7 @@ export class FlushGuard {
     if (flush.pending.identifyCaller() === 'flush') {
       flush.pending.ignoreCreation(entity);
       if (managed) flush.columns.noteReloadByHook(managed, entity);
-      if (managed === entity) flush.pending.noteReloadByHook(entity);
+      flush.pending.noteLoad(entity);
     } else if (managed && em !== this.#em) {
       flush.columns.noteReload(managed);
     }

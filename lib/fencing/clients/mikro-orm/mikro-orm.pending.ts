@@ -35,7 +35,7 @@ export class PendingKeeper {
   readonly #reloadedByHook = new Set<Entity>();
   #insertions: ChangeSet[] = [];
   #deleted: Entity[] = [];
-  #deletedOrphans: Entity[] = [];
+  #deletedOrphans = new Set<Entity>();
   /** An entity type that is queued for an automatic flush until the cleanup. */
   #queuedType: Metadata | undefined;
 
@@ -58,7 +58,7 @@ export class PendingKeeper {
     );
     const deleted = changeSets.filter(isDeletion).map(({ entity }) => entity);
     this.#deleted = deleted.filter((entity) => uow.getRemoveStack().has(entity));
-    this.#deletedOrphans = deleted.filter((entity) => uow.getOrphanRemoveStack().has(entity));
+    this.#deletedOrphans = new Set(deleted.filter((entity) => uow.getOrphanRemoveStack().has(entity)));
     const created = this.#insertions.map(({ entity }) => entity);
     this.#ownCreations = new Set([...this.#ownCreations, ...created]);
     this.#ownRemovals = new Set([...[...this.#ownRemovals].filter((entity) => this.#isRemoved(entity)), ...deleted]);
@@ -75,9 +75,10 @@ export class PendingKeeper {
     this.#ownCreations.add(entity);
   }
 
-  /** Reloading an orphan gives it back to its owner, which is no request to keep it. */
-  noteReloadByHook(entity: Entity): void {
-    this.#reloadedByHook.add(entity);
+  /** A hook that loads an orphan gives it back to its old owner, which is no request to keep it. */
+  noteLoad(entity: Entity): void {
+    const isOrphanInHook = this.#deletedOrphans.has(entity) && this.identifyCaller() === 'flush';
+    if (isOrphanInHook) this.#reloadedByHook.add(entity);
   }
 
   /** The flush deletes an entity even if its removal has been cancelled since. */
@@ -85,9 +86,10 @@ export class PendingKeeper {
     const isWaiting = (entity: Entity): boolean => getState(entity).__managed === true;
     const cancelled = [
       ...this.#deleted.filter((entity) => !this.#uow.getRemoveStack().has(entity)),
-      ...this.#deletedOrphans.filter((entity) => !this.#uow.getOrphanRemoveStack().has(entity)),
+      ...[...this.#deletedOrphans].filter((entity) => !this.#uow.getOrphanRemoveStack().has(entity)),
     ];
-    const isReloaded = (entity: Entity): boolean => this.#reloadedByHook.has(entity) || isReloadedItem(entity);
+    const isReloaded = (entity: Entity): boolean =>
+      isReloadedItem(entity) || (this.#reloadedByHook.has(entity) && !isChanged(this.#em, entity));
     const rescued = cancelled.find((entity) => isWaiting(entity) && !isReloaded(entity));
     if (rescued) this.#reportConflict(rescued, 'cancelled the removal of');
   }
