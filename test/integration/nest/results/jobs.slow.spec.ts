@@ -1,0 +1,4 @@
+import { job } from './callers/in-process.js';
+import { describeCallers } from './describe-callers.js';
+
+describeCallers([job]);
