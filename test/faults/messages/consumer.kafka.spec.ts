@@ -1,73 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { jest } from '@jest/globals';
-import { type Admin, Kafka, logLevel, Partitioners, type Producer } from 'kafkajs';
-import { allowWarnings } from '../../support/allow-warnings.js';
-import type { Broker } from '../../support/brokers/broker.js';
-import { startKafka } from '../../support/brokers/kafka.js';
-import { pollUntil } from '../../support/timing/poll-until.js';
-import { allProcessed, type ConsumerConfig, type Order, orders, TEST_TIMEOUT_MS, useFleet } from './fleet.js';
+import { allProcessed, type ConsumerConfig, orders, TEST_TIMEOUT_MS } from './fleet.js';
+import { SESSION_MS, useKafka } from './kafka.fixture.js';
 
-/** The shortest session that a broker accepts by default. */
-const SESSION_MS = 6_000;
-const FROM_BEGINNING = { subscribe: { fromBeginning: true } };
-
-// KafkaJS 2.2 sets a timer to minus the current time, which newer versions of Node report.
-allowWarnings(/^TimeoutNegativeWarning -\d{13} /);
 jest.setTimeout(TEST_TIMEOUT_MS);
-const current = useFleet();
-let broker: Broker;
-let admin: Admin;
-let producer: Producer;
-
-beforeAll(async () => {
-  broker = await startKafka();
-  const kafka = new Kafka({ brokers: [broker.url], logLevel: logLevel.NOTHING, retry: { retries: 10 } });
-  admin = kafka.admin();
-  producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner });
-  await Promise.all([admin.connect(), producer.connect()]);
-}, 4 * TEST_TIMEOUT_MS);
-beforeEach(async () => {
-  await admin.createTopics({ topics: [{ topic: current.name, numPartitions: 2 }], waitForLeaders: false });
-  await pollUntil('the topic exists', async () => (await admin.fetchTopicOffsets(current.name)).length === 2);
-});
-afterAll(async () => {
-  await Promise.all([admin.disconnect(), producer.disconnect()]);
-  await broker.stop();
-});
-
-async function getMembers(): Promise<string[]> {
-  const [group] = (await admin.describeGroups([current.name])).groups;
-  return group?.state === 'Stable' ? group.members.map(({ memberId }) => memberId).sort() : [];
-}
-
-async function start(config: Partial<ConsumerConfig> = {}, count = 2, transportOptions: object = FROM_BEGINNING) {
-  const consumer = {
-    groupId: current.name,
-    sessionTimeout: SESSION_MS,
-    heartbeatInterval: 1_000,
-    maxWaitTimeInMs: 200,
-  };
-  const options = { client: { brokers: [broker.url] }, consumer, postfixId: '', ...transportOptions };
-  await current.fleet.start({ transport: 'KAFKA', options, pattern: current.name, ...config }, count);
-  await pollUntil('the group is stable', async () => (await getMembers()).length === current.fleet.running.length);
-}
-
-async function send(messages: readonly Order[]): Promise<void> {
-  const records = messages.map((message) => ({ partition: message.id % 2, value: JSON.stringify(message) }));
-  await producer.send({ topic: current.name, messages: records });
-}
-
-/** The number of messages whose offsets are committed. */
-async function getCommitted(): Promise<number> {
-  const [topic] = await admin.fetchOffsets({ groupId: current.name, topics: [current.name] });
-  return topic!.partitions.reduce((sum, { offset }) => sum + Math.max(0, Number(offset)), 0);
-}
-
-async function finish(sent: number) {
-  await pollUntil('all offsets are committed', async () => (await getCommitted()) === sent, 60_000);
-  await current.fleet.stop('SIGTERM');
-  return current.fleet.outcome();
-}
+const { current, getMembers, start, send, getCommitted, finish } = useKafka();
 
 const busy = orders(20, () => ({ order: 'busy' }));
 
