@@ -6,17 +6,21 @@ import { appendFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Catch, Controller, Module, UseFilters, UseGuards, UseInterceptors } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
-import { Ctx, EventPattern, MessagePattern, Payload, Transport } from '@nestjs/microservices';
+import { Ctx, EventPattern, MessagePattern, Payload, RpcException, Transport } from '@nestjs/microservices';
 import { Locked, LockError, LockModule, UseLock } from 'nestjs-locked';
-import { catchError, of, retry, tap, throwError, timeout } from 'rxjs';
+import { catchError, defer, of, retry, tap, throwError, timeout } from 'rxjs';
 
 const REPORTS_FD = 3;
 
 const config = JSON.parse(process.argv[2]);
 const report = (type, details) => appendFileSync(REPORTS_FD, `${JSON.stringify({ type, ...details })}\n`);
 const isManualAck = config.options.noAck === false;
+const nowMicroseconds = () => Number(process.hrtime.bigint() / 1000n);
+const waitForCommand = (name) =>
+  new Promise((resolve) => process.on('message', (command) => command === name && resolve()));
 
 process.once('disconnect', () => process.exit(1));
+process.on('warning', ({ name, id }) => name === 'LockWarning' && report('warning', { id }));
 subscribe('nestjs-locked:refused', ({ code }) => report('refused', { code }));
 subscribe('nestjs-locked:dropped', ({ handler, error }) => report('dropped', { handler, code: error.code }));
 
@@ -81,14 +85,54 @@ const OWN_LOGIC = {
 };
 const ownLogic = OWN_LOGIC[config.ownLogic] ?? {};
 
+function finishOrder({ id, order, ack = 'one' }, context, startedAt) {
+  if (isManualAck && ownLogic.handlerAcks !== false && ack !== 'none') settle(context, 'ack', ack === 'all');
+  report('processed', { id, order, startedAt, endedAt: nowMicroseconds() });
+  return id;
+}
+
+const resumed = waitForCommand('resume');
+const failedIds = new Set();
+
+/** Returns an Observable that does the work of a message. */
+function observeOrder(message, context) {
+  const { id, workMs, pauses, failsOnce } = message;
+  const startedAt = nowMicroseconds();
+  return defer(async () => {
+    await sleep(workMs);
+    if (pauses) {
+      report('paused', { id });
+      await resumed;
+      await sleep(workMs);
+    }
+    if (failsOnce && !failedIds.has(id)) {
+      failedIds.add(id);
+      report('failed', { id });
+      throw new RpcException('The payment was declined.');
+    }
+    return finishOrder(message, context, startedAt);
+  });
+}
+
+/** The delay imitates a query that the handler awaits. */
+const resolveToObservable = (message, context) => sleep(5, observeOrder(message, context));
+
+const OBSERVABLE_HANDLERS = {
+  async: async (message, context) => await resolveToObservable(message, context),
+  'undeclared Promise': resolveToObservable,
+  'undeclared Observable': observeOrder,
+};
+
 class Orders {
-  async handle({ id, order, workMs, ack = 'one' }, context) {
-    const startedAt = Number(process.hrtime.bigint() / 1000n);
-    if (workMs) await sleep(workMs);
-    if (isManualAck && ownLogic.handlerAcks !== false && ack !== 'none') settle(context, 'ack', ack === 'all');
-    report('processed', { id, order, startedAt, endedAt: Number(process.hrtime.bigint() / 1000n) });
-    return id;
+  async handle(message, context) {
+    const startedAt = nowMicroseconds();
+    if (message.workMs) await sleep(message.workMs);
+    return finishOrder(message, context, startedAt);
   }
+}
+if (config.observable) {
+  // NestJS and the library name a handler after its function.
+  Orders.prototype.handle = Object.defineProperty(OBSERVABLE_HANDLERS[config.observable], 'name', { value: 'handle' });
 }
 
 const options = { ...config.lock, ...ownLogic.options };
@@ -116,7 +160,9 @@ const app = await NestFactory.createMicroservice(ConsumerModule, {
   logger: { log: () => undefined, warn: log, error: log },
 });
 app.enableShutdownHooks(['SIGTERM']);
-process.once('message', () => app.close().then(() => report('closed')));
+void waitForCommand('close')
+  .then(() => app.close())
+  .then(() => report('closed'));
 await app.listen();
 report('ready');
 if (config.transport === 'KAFKA') {

@@ -32,7 +32,14 @@ export interface Order {
   readonly workMs?: number;
   /** How the handler acks: not at all, this message (default), or all messages up to this one. */
   readonly ack?: 'none' | 'one' | 'all';
+  /** The Observable stops between two periods of `workMs`, until the test calls {@link Fleet.resume}. */
+  readonly pauses?: boolean;
+  /** The Observable fails before its ack, the first time that a consumer runs it. */
+  readonly failsOnce?: boolean;
 }
+
+/** The ways in which a handler can return an Observable. An undeclared one is not `async`, and has no return type. */
+export const OBSERVABLE_FORMS = ['async', 'undeclared Promise', 'undeclared Observable'] as const;
 
 export interface ConsumerConfig {
   readonly transport: 'RMQ' | 'NATS' | 'KAFKA' | 'MQTT' | 'REDIS' | 'TCP' | 'BULLMQ';
@@ -44,6 +51,8 @@ export interface ConsumerConfig {
   readonly lock?: object;
   readonly module?: Omit<LockModuleOptions, 'backend'>;
   readonly isRequest?: boolean;
+  /** Makes the handler do its work and its ack in an Observable. */
+  readonly observable?: (typeof OBSERVABLE_FORMS)[number];
   /** A key of OWN_LOGIC in the consumer script. */
   readonly ownLogic?: string;
   readonly settleDelayMs?: number;
@@ -51,16 +60,20 @@ export interface ConsumerConfig {
 
 interface Events {
   ready: object;
-  /** `app.close()` has resolved. A consumer calls it when it receives any message from the test. */
+  /** `app.close()` has resolved. A consumer calls it when it receives `close` from the test. */
   closed: object;
   /** A Kafka consumer has finished its first fetch, so it has chosen its starting offsets. */
   fetched: object;
   received: { id: number };
+  paused: { id: number };
+  failed: { id: number };
+  /** `startedAt` is the call of the handler, also if an Observable does the work. */
   processed: { id: number; order: string; startedAt: number; endedAt: number };
   refused: { code: string };
   dropped: { handler: string; code?: string };
   settled: object;
   log: { text: string };
+  warning: { id: string };
 }
 
 /** Returns `count` messages with consecutive IDs. */
@@ -146,6 +159,11 @@ export class Fleet {
     await during();
     await sleep(ms);
     await this.proxy.heal();
+  }
+
+  /** Lets the Observables of the running consumers continue, now and from now on. */
+  resume(): void {
+    for (const child of this.running) child.send('resume');
   }
 
   /** Signals the running consumers, or the first `count` of them, and resolves when they have exited. */
