@@ -1,4 +1,5 @@
 import { detached, LockOptionsError, LockTimeoutError, type UsingOptions } from '../../../lib/core/index.js';
+import { allowWarnings } from '../../support/allow-warnings.js';
 import { failure, Fixture, NO_LEAKS, watch } from './support/fixture.js';
 
 describe('the option `reentrant`', () => {
@@ -8,6 +9,7 @@ describe('the option `reentrant`', () => {
   ])('with `false` %s, makes a nested call wait for its own lease', async (_, defaults, options) => {
     const fixture = new Fixture(defaults);
     const { locker } = fixture;
+    allowWarnings(/does not cover a Promise/);
     const [outerToken, nested] = await locker.using('k', async ({ token }) => {
       const call = locker.using('k', options, (lease) => lease.token);
       const seen = watch(call);
