@@ -574,6 +574,18 @@ describe('a server with a shard that hangs', () => {
     expect(healthy.getDurations('served').max).toBeLessThan(TIMEOUT_MS);
   });
 
+  it('does not keep a release waiting behind the requests that hang, even if no call follows', async () => {
+    await start(10_000);
+    const [lease] = await holdLeases(1);
+    server.silentShard = 'silent';
+    new Calls().addMany(40, (key) => shortCall(`silent ${key}`));
+    await advance(0);
+    const release = watch(lease!.release());
+    await advance(300);
+    expect(release.state).toBe('done');
+    await advance(WAIT_MS + TIMEOUT_MS);
+  });
+
   it('serves them without delay if more requests hang than the limit allows', async () => {
     await start(10_000);
     server.silentShard = 'silent';
