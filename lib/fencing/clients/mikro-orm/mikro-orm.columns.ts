@@ -36,7 +36,11 @@ export class ColumnKeeper {
   readonly #samples = new Map<Entity, Values[]>();
   /** The values that queries have put into each entity. They come from its row, so they are no assignments. */
   readonly #loaded = new Map<Entity, Values>();
+  /** The entities with a load since the last step. A query in a fork may not have reached the entity itself. */
+  readonly #recentlyLoaded = new Set<Entity>();
   readonly #writes = new Map<ChangeSet, Write>();
+  /** The assignments that each entity had before the latest reply. */
+  readonly #assignments = new Map<Entity, readonly Assignment[]>();
 
   constructor(em: EntityOwner, reportConflict: ReportConflict) {
     this.#em = em;
@@ -48,7 +52,8 @@ export class ColumnKeeper {
   watch(changeSet: ChangeSet): void {
     if (isDeletion(changeSet)) return;
     this.#sample(changeSet.entity);
-    this.#forgetReplacedLoads(changeSet.entity);
+    this.#recentlyLoaded.add(changeSet.entity);
+    this.#forgetReplacedLoads();
     if (this.#writes.has(changeSet)) return;
     const snapshot = getState(changeSet.entity).__originalEntityData;
     this.#writes.set(changeSet, { changeSet, snapshot, assignments: [], isReloaded: false });
@@ -63,7 +68,13 @@ export class ColumnKeeper {
 
   /** @param reloaded The entity with the values of its row, or its copy in a fork. */
   noteReloadByHook(entity: Entity, reloaded: Entity): void {
-    this.#addLoaded(entity, this.#em.getComparator().prepareEntity(reloaded));
+    const values = this.#em.getComparator().prepareEntity(reloaded);
+    // A query for other columns, or in a fork, leaves a branch's assignment in place.
+    for (const { name, value } of this.#assignments.get(entity) ?? []) {
+      const [owner, field] = locate(entity, name);
+      if (owner?.[field] === value) Reflect.deleteProperty(values, name);
+    }
+    this.#addLoaded(entity, values);
   }
 
   noteReload(entity: Entity): void {
@@ -72,6 +83,7 @@ export class ColumnKeeper {
 
   /** Call this before MikroORM applies a reply. */
   saveAssignments(): void {
+    this.#forgetReplacedLoads();
     for (const write of this.#writes.values()) {
       const { entity, payload, persisted, type } = write.changeSet;
       const snapshot = getState(entity).__originalEntityData;
@@ -88,6 +100,7 @@ export class ColumnKeeper {
         const [owner, field] = locate(entity, name);
         return { name, value: owner?.[field], sent: payload[name] };
       });
+      this.#assignments.set(entity, write.assignments);
     }
   }
 
@@ -106,6 +119,7 @@ export class ColumnKeeper {
 
   /** Corrects the snapshot that MikroORM has just taken, so that the next flush writes the newer values. */
   finish(changeSet: ChangeSet): void {
+    this.#forgetReplacedLoads();
     const write = this.#writes.get(changeSet);
     if (!write) return;
     this.#writes.delete(changeSet);
@@ -126,12 +140,16 @@ export class ColumnKeeper {
 
   #addLoaded(entity: Entity, values: Values): void {
     this.#loaded.set(entity, { ...this.#loaded.get(entity), ...values });
+    this.#recentlyLoaded.add(entity);
   }
 
-  /** If the entity gets such a value later, a branch has assigned it. */
-  #forgetReplacedLoads(entity: Entity): void {
-    const loaded = this.#loaded.get(entity);
-    if (loaded) for (const name of this.#listDifferences(entity, loaded)) Reflect.deleteProperty(loaded, name);
+  /** Forgets the loaded values that an entity does not have. If it gets one later, a branch has assigned it. */
+  #forgetReplacedLoads(): void {
+    for (const entity of this.#recentlyLoaded) {
+      const loaded = this.#loaded.get(entity);
+      if (loaded) for (const name of this.#listDifferences(entity, loaded)) Reflect.deleteProperty(loaded, name);
+    }
+    this.#recentlyLoaded.clear();
   }
 
   #restoreAssignments({ changeSet, assignments }: Write): void {
@@ -153,7 +171,8 @@ export class ColumnKeeper {
     // A subscriber may edit the payload, which then differs from an unchanged entity.
     const changed = (this.#samples.get(entity) ?? []).flatMap((sample) => this.#listDifferences(entity, sample));
     // In MikroORM 6, loading the old owner's collection moves the entity back to it.
-    const reloadedOwners = listReloadedOwners(entity);
+    const moved = this.#listDifferences(entity, changeSet.originalEntity ?? {});
+    const reloadedOwners = listReloadedOwners(entity).filter((name) => !moved.includes(name));
     return differences.filter((name) => changed.includes(name) && !reloadedOwners.includes(name));
   }
 

@@ -23,7 +23,10 @@ const Item = define('Item', {
   parts: { kind: '1:m', entity: () => Part, mappedBy: 'item', orphanRemoval: true },
   tags: { kind: 'm:n', entity: () => Tag, owner: true, inversedBy: 'items', pivotTable: 'shop_pivot' },
 });
-const Part = define('Part', { item: { kind: 'm:1', entity: () => Item, inversedBy: 'parts', nullable: true } });
+const Part = define('Part', {
+  position: optional('integer'),
+  item: { kind: 'm:1', entity: () => Item, inversedBy: 'parts', nullable: true },
+});
 const Tag = define('Tag', { items: { kind: 'm:n', entity: () => Item, mappedBy: 'tags' } });
 const Line = define('Line', { amount: { type: 'integer' }, status: optional('string', { defaultRaw: "'new'" }) });
 const Price = define('Price', { amount: { type: 'integer' } });
@@ -540,6 +543,49 @@ const SCENARIOS = {
         item.stock--;
         em.remove(part);
       });
+    },
+  ],
+  'a child that moves to a collection that is then loaded': [
+    'SELECT item_id FROM shop_part WHERE id = 1',
+    async () => {
+      const [item, other] = await em.find(Item, [1, 2], { orderBy: { id: 'asc' } });
+      const part = await em.findOneOrFail(Part, 1);
+      let loading;
+      await during(
+        /^update .shop_part/,
+        () => (part.position = item.stock),
+        () => {
+          other.parts.add(part);
+          loading = holdReply(/^select/, true);
+          void other.parts.load();
+        },
+      );
+      (await loading)();
+      await other.parts.load();
+    },
+  ],
+  'the old value of a column that a hook has read in a fork': [
+    STOCK,
+    async () => {
+      const { item, other } = await load();
+      subscribe({ beforeUpdate: () => em.fork({ keepTransactionContext: true }).find(Item, {}) });
+      const sellBoth = () => {
+        item.stock--;
+        other.stock--;
+      };
+      await during(UPDATE, sellBoth, () => item.stock++);
+    },
+  ],
+  "a hook's refresh of other columns": [
+    STOCK,
+    async () => {
+      const { item } = await load();
+      subscribe({ afterCreate: () => em.findOne(Item, 1, { fields: ['code'], refresh: true }) });
+      const sell = () => {
+        em.create(Line, { amount: 2 });
+        item.stock--;
+      };
+      await during(INSERT, sell, () => (item.stock = 99));
     },
   ],
   'a cancelled removal': [

@@ -70,6 +70,8 @@ describe.each(['postgres', 'mariadb'] as const)('on %s', (engine) => {
       ['a removal that a subscriber turns into one update', [7]],
       ['the removal of a child whose collection a hook loads', [2]],
       ['the work of a joined method that a hook calls', [9]],
+      ['a child that moves to a collection that is then loaded', [2]],
+      ['the old value of a column that a hook has read in a fork', [10]],
     ])('stores %s', (scenario, stored) => {
       expect(results[scenario]).toEqual([{ stored }, { stored }]);
     });
@@ -98,6 +100,7 @@ describe.each(['postgres', 'mariadb'] as const)('on %s', (engine) => {
       ['a child without a key in a replacement that will be written', [1, 2], /^LockUsageError: .* `parts` of .* Item/],
       ['refresh()', [10], /^LockUsageError: .* reloaded .* Item/],
       ['a query with refresh', [10], /^LockUsageError: .* reloaded .* Item/],
+      ["a hook's refresh of other columns", [10], /^LockUsageError: .* reloaded .* Item/],
     ])('rolls back after %s', (scenario, stored, message) => {
       const outcome = { stored, error: expect.stringMatching(message) as unknown };
       expect(results[scenario]).toEqual([outcome, outcome]);
