@@ -190,7 +190,7 @@ describe('event handlers that start under a lock', () => {
   it('lets a listener join its own lease', async () => {
     await start();
     const nested = () => locks.using(KEY, (outer) => locks.using(KEY, (inner) => inner.token === outer.token));
-    const [result] = await locks.using(KEY, () => [runInListener(nested)]);
+    const { result } = await locks.using(KEY, () => ({ result: runInListener(nested) }));
     expect([await result, warnings]).toEqual([true, []]);
   });
 
@@ -205,11 +205,11 @@ describe('event handlers that start under a lock', () => {
   it("takes none of a listener's other keys while it waits for the publisher", async () => {
     await start([], { wait: '1h' });
     const order: string[] = [];
-    const [listener] = await locks.using(KEY, async () => {
+    const { listener } = await locks.using(KEY, async () => {
       const call = runInListener(() => locks.using(['a', KEY], () => order.push('listener')));
       await until(async () => (await locks.inspect(KEY)).waiters.length > 0);
       await locks.using('a', () => order.push('publisher'));
-      return [call];
+      return { listener: call };
     });
     await listener;
     expect([order, warnings]).toEqual([['publisher', 'listener'], []]);
@@ -336,7 +336,7 @@ describe('event handlers that start under a lock', () => {
     it('does not join because of a call that the publisher has only started', async () => {
       await start([], { checkOrder: false });
       const order: string[] = [];
-      const pending = await locks.using(KEY, async () => {
+      const { pending } = await locks.using(KEY, async () => {
         const listener = runInListener(() =>
           locks.using('audit', () => locks.using(KEY, () => order.push('listener'))),
         );
@@ -344,7 +344,7 @@ describe('event handlers that start under a lock', () => {
         // Long enough for two checks for a deadlock.
         await setTimeout(250);
         order.push('publisher');
-        return [listener, audit];
+        return { pending: [listener, audit] };
       });
       await Promise.all(pending);
       expect([order, warnings]).toEqual([['publisher', 'listener'], []]);
@@ -363,10 +363,10 @@ describe('event handlers that start under a lock', () => {
       await start();
       await locks.using(KEY, () => locks.using('b', () => undefined));
       const call = () => locks.using('b', () => locks.using(KEY, () => 'ran'));
-      const [result] = await locks.using(KEY, async () => {
+      const { result } = await locks.using(KEY, async () => {
         const listener = runInListener(call);
         await until(async () => (await locks.inspect(KEY)).waiters.length > 0);
-        return [listener];
+        return { result: listener };
       });
       expect([await result, warnings]).toEqual(['ran', [expect.stringContaining('opposite orders')]]);
       await locks.using(KEY, () => locks.using('b', () => undefined));
