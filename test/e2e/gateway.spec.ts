@@ -4,13 +4,13 @@ import { Controller, type INestApplication, Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { MessagePattern, type MicroserviceOptions, Transport } from '@nestjs/microservices';
 import request from 'supertest';
-import { freePorts } from '../../sample-app/demos/flash-sale/free-ports.js';
 import { GatewayModule } from '../../sample-app/src/gateway/gateway.module.js';
 import { WorkerPool } from '../../sample-app/src/gateway/worker-pool.service.js';
 import { MAX_OPEN_REQUESTS, PROBE_AFTER_MS } from '../../sample-app/src/gateway/worker.client.js';
 import { CHECK_HEALTH, PLACE_ORDER, PROBE } from '../../sample-app/src/messages.js';
+import { fakeRxjsTimeouts, ORDER } from '../support/fixtures/shop.fixture.js';
+import { freePorts } from '../support/free-ports.js';
 import { pollUntil } from '../support/timing/poll-until.js';
-import { fakeRxjsTimeouts, ORDER } from './shop.fixture.js';
 
 /** An imitation of a worker, which answers no order and no probe until it is told to. */
 @Controller()

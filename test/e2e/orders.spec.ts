@@ -6,8 +6,8 @@ import { Order } from '../../sample-app/src/orders/order.entity.js';
 import { OrdersService } from '../../sample-app/src/orders/orders.service.js';
 import { RETRY_WINDOW_MS } from '../../sample-app/src/orders/payments.service.js';
 import { Stock } from '../../sample-app/src/stock/stock.entity.js';
+import { fakeRxjsTimeouts, ORDER, TestShop, useDatabaseFile } from '../support/fixtures/shop.fixture.js';
 import { pollUntil } from '../support/timing/poll-until.js';
-import { fakeRxjsTimeouts, ORDER, TestShop, useDatabaseFile } from './shop.fixture.js';
 
 const getFile = useDatabaseFile();
 

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import Database from 'libsql';
-import { TestShop, useDatabaseFile } from './shop.fixture.js';
+import { TestShop, useDatabaseFile } from '../support/fixtures/shop.fixture.js';
 
 const getFile = useDatabaseFile();
 

@@ -9,9 +9,9 @@ import { Order } from '../../sample-app/src/orders/order.entity.js';
 import { OrdersService } from '../../sample-app/src/orders/orders.service.js';
 import { ReservationsService } from '../../sample-app/src/orders/reservations.service.js';
 import { Stock } from '../../sample-app/src/stock/stock.entity.js';
+import { TestShop } from '../support/fixtures/shop.fixture.js';
 import { IS_FULL_RUN, propertyRuns } from '../support/rounds.js';
 import { startSqlServer } from '../support/servers/sql-server.js';
-import { TestShop } from './shop.fixture.js';
 
 type Engine = 'sqlite' | 'mariadb' | 'postgres';
 

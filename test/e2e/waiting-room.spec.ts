@@ -16,8 +16,8 @@ import {
   WaitingRoom,
 } from '../../sample-app/src/gateway/waiting-room.js';
 import { WorkerPool } from '../../sample-app/src/gateway/worker-pool.service.js';
+import { ORDER } from '../support/fixtures/shop.fixture.js';
 import { pollUntil } from '../support/timing/poll-until.js';
-import { ORDER } from './shop.fixture.js';
 
 const range = (length: number) => Array.from({ length }, (_, i) => i);
 

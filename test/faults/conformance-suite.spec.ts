@@ -1,17 +1,17 @@
 import { MemoryBackend } from '../../lib/backends/memory/index.js';
 import type { LockBackend } from '../../lib/core/contract/backend.js';
 import { describeLockBackend } from '../../lib/testing/index.js';
-import type { Fault } from '../unit/testing/fault.js';
-import { FifoBackend } from '../unit/testing/fifo-backend.js';
-import { grantFaults } from '../unit/testing/grant-faults.js';
-import { holdFaults } from '../unit/testing/hold-faults.js';
-import { inspectionFaults } from '../unit/testing/inspection-faults.js';
-import { markFaults } from '../unit/testing/mark-faults.js';
-import { queueEntryFaults } from '../unit/testing/queue-entry-faults.js';
-import { HandoffBackend } from '../unit/testing/handoff-backend.js';
-import { queueFaults } from '../unit/testing/queue-faults.js';
-import { sharedFaults } from '../unit/testing/shared-faults.js';
-import { generalFaults } from '../unit/testing/general-faults.js';
+import type { Fault } from '../support/faulty-backends/fault.js';
+import { FifoBackend } from '../support/faulty-backends/fifo-backend.js';
+import { generalFaults } from '../support/faulty-backends/general-faults.js';
+import { grantFaults } from '../support/faulty-backends/grant-faults.js';
+import { HandoffBackend } from '../support/faulty-backends/handoff-backend.js';
+import { holdFaults } from '../support/faulty-backends/hold-faults.js';
+import { inspectionFaults } from '../support/faulty-backends/inspection-faults.js';
+import { markFaults } from '../support/faulty-backends/mark-faults.js';
+import { queueEntryFaults } from '../support/faulty-backends/queue-entry-faults.js';
+import { queueFaults } from '../support/faulty-backends/queue-faults.js';
+import { sharedFaults } from '../support/faulty-backends/shared-faults.js';
 
 const FAULTS = {
   ...grantFaults,

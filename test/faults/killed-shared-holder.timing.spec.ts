@@ -3,7 +3,7 @@ import {
   SQL_BACKEND_NAMES,
   SQL_BACKEND_FIXTURES,
   type SqlBackendFixture,
-} from '../integration/backends/sql-backend.fixtures.js';
+} from '../support/fixtures/sql-backend.fixtures.js';
 import { Contender } from '../support/processes/contender.js';
 import { withSchedulerDelay } from '../support/timing/scheduler-delay.js';
 

@@ -2,15 +2,15 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { printNote } from '../support/print-note.js';
+import { createSeededRandom } from '../support/random.js';
+import { timeoutForRounds, rounds, SEED, firstInQuickRun } from '../support/rounds.js';
 import {
   type DedicatedBackend,
   DEDICATED_BACKEND_NAMES,
   DEDICATED_BACKENDS,
-} from '../integration/security/dedicated-backends.js';
+} from '../support/security/dedicated-backends.js';
 import { pollUntil } from '../support/timing/poll-until.js';
-import { createSeededRandom } from '../support/random.js';
-import { timeoutForRounds, rounds, SEED, firstInQuickRun } from '../support/rounds.js';
-import { printNote } from '../support/print-note.js';
 
 const CHILD = join(process.cwd(), 'test/faults/leaders.child.mjs');
 const CANDIDATES = 4;

@@ -2,12 +2,12 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { MemoryBackend } from '../../lib/backends/memory/index.js';
 import { type Hold, isBusy, type Lease, type LockBackend, Locker, type UsingOptions } from '../../lib/core/index.js';
-import { blockEventLoop } from '../support/timing/block-event-loop.js';
-import { ensureConnected } from '../support/clients/ensure-connected.js';
-import { QuorumFixture } from '../support/fixtures/quorum.fixture.js';
 import { backendFromUrl } from '../support/clients/backend-from-url.js';
-import { gate } from '../unit/core/support/fixture.js';
+import { ensureConnected } from '../support/clients/ensure-connected.js';
+import { gate } from '../support/core/fixture.js';
 import { CONTENDED_BACKENDS } from '../support/fixtures/contended-backends.js';
+import { QuorumFixture } from '../support/fixtures/quorum.fixture.js';
+import { blockEventLoop } from '../support/timing/block-event-loop.js';
 
 /** Long enough for the SQL queue. ZooKeeper gets a session of the same length. */
 const LEASE_MS = 3_000;

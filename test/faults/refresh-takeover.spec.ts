@@ -3,9 +3,9 @@ import { loadBackend } from '../../lib/backends/backend.loader.js';
 import { systemClock } from '../../lib/core/time/clock.js';
 import { captureWarnings } from '../support/capture-warnings.js';
 import { Lockers } from '../support/cli/lockers.js';
+import { FakeCache } from '../support/core/fake-cache.js';
 import { IS_FULL_RUN } from '../support/rounds.js';
 import { type Server, startServer } from '../support/servers/start-server.js';
-import { FakeCache } from '../unit/core/support/fake-cache.js';
 
 const warnings = captureWarnings();
 const SERVERS = IS_FULL_RUN ? (['postgres', 'mariadb', 'redis'] as const) : (['redis'] as const);

@@ -8,9 +8,9 @@ import { postgres } from 'nestjs-locked/postgres';
 import { typeorm } from 'nestjs-locked/typeorm';
 import pg from 'pg';
 import { DataSource } from 'typeorm';
-import { boot } from '../integration/nest/support.js';
 import { RedisFixture } from '../support/fixtures/redis.fixture.js';
 import { SqlFixture } from '../support/fixtures/sql.fixture.js';
+import { boot } from '../support/nest/application.js';
 import { DATABASE, LOCKER } from '../support/servers/sql-accounts.js';
 import { pollUntil } from '../support/timing/poll-until.js';
 

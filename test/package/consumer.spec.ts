@@ -1,8 +1,8 @@
 import { cp, readFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { runNpm, pack, type Packed } from '../support/package/packed.js';
 import { runNode } from '../support/processes/run-node.js';
-import { runNpm, pack, type Packed } from './packed.js';
 
 /**
  * The compiler options of a NestJS 11 application. The library's types come from the tarball, and those of Node and

@@ -1,9 +1,9 @@
 import { cp } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { pack, type Packed, runNpm } from '../support/package/packed.js';
 import { runNode } from '../support/processes/run-node.js';
 import { startMongodb } from '../support/servers/mongodb-server.js';
 import type { Server } from '../support/servers/start-server.js';
-import { pack, type Packed, runNpm } from './packed.js';
 
 const TSC = [
   ...[resolve('node_modules/typescript/bin/tsc'), 'main.ts'],

@@ -1,8 +1,8 @@
 import { cp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { Project } from './released/project.js';
+import { pack } from '../support/package/packed.js';
+import { Project } from '../support/package/project.js';
 import { runNode } from '../support/processes/run-node.js';
-import { pack } from './packed.js';
 
 const BOOT = `
   class App {}

@@ -1,7 +1,7 @@
 import { cp, readFile, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
+import { runNpm, pack, type Packed } from '../support/package/packed.js';
 import { runNode } from '../support/processes/run-node.js';
-import { runNpm, pack, type Packed } from './packed.js';
 
 /** Compiler options that are typical for applications as old as these drivers. */
 const TSC = [

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
+import { findDeadLinks } from '../support/package/links.js';
+import { pack, type Packed } from '../support/package/packed.js';
 import { runNode } from '../support/processes/run-node.js';
-import { findDeadLinks } from './docs/links.js';
-import { pack, type Packed } from './packed.js';
 
 interface Manifest {
   readonly exports: Record<string, string | Record<string, { types: string; default: string }>>;

@@ -1,8 +1,8 @@
 import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { pack, type Packed, runNpm } from '../support/package/packed.js';
 import { runNode } from '../support/processes/run-node.js';
 import { type RedisServer, startRedis } from '../support/servers/redis-server.js';
-import { pack, type Packed, runNpm } from './packed.js';
 
 const PROGRAM = `
 import { Locker } from 'nestjs-locked/core';

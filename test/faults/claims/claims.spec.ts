@@ -1,5 +1,5 @@
 import { memory } from '../../../lib/backends/memory/index.js';
-import { DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../../integration/security/dedicated-backends.js';
+import { DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../../support/security/dedicated-backends.js';
 import { describeClaimRules } from './claim-rules.js';
 import { describeClaimsOnServer } from './server-rules.js';
 

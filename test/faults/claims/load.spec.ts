@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import { loadBackend } from '../../../lib/backends/backend.loader.js';
 import { type ClaimOptions, Locker } from '../../../lib/core/index.js';
-import { DEDICATED_BACKENDS, type DedicatedBackend } from '../../integration/security/dedicated-backends.js';
 import { Lockers } from '../../support/cli/lockers.js';
 import { latency } from '../../support/proxy/latency.toxic.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { firstInQuickRun, IS_FULL_RUN } from '../../support/rounds.js';
+import { DEDICATED_BACKENDS, type DedicatedBackend } from '../../support/security/dedicated-backends.js';
 import { interceptMarks } from './intercept-marks.js';
 
 const ANN = { owner: 'ann', ttl: '10m' } as const;

@@ -1,8 +1,8 @@
 import { LockBackendError } from '../../../lib/core/index.js';
-import { DEDICATED_BACKENDS } from '../../integration/security/dedicated-backends.js';
 import { Lockers } from '../../support/cli/lockers.js';
 import { lostReplies } from '../../support/proxy/lost-reply.toxic.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
+import { DEDICATED_BACKENDS } from '../../support/security/dedicated-backends.js';
 
 const ANN = { owner: 'ann@example.com', ttl: '10m' } as const;
 const BOB = { owner: 'bob@example.com', ttl: '10m', force: true } as const;

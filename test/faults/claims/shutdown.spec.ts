@@ -7,9 +7,9 @@ import { WebSocketGateway } from '@nestjs/websockets';
 import { LockModule, LockService } from 'nestjs-locked';
 import { io } from 'socket.io-client';
 import { WebSocket } from 'ws';
-import { DEDICATED_BACKENDS, type DedicatedBackend } from '../../integration/security/dedicated-backends.js';
 import { Lockers } from '../../support/cli/lockers.js';
 import { firstInQuickRun } from '../../support/rounds.js';
+import { DEDICATED_BACKENDS, type DedicatedBackend } from '../../support/security/dedicated-backends.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 
 const SOCKET_COUNT = 50;

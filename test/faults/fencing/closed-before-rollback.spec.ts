@@ -5,10 +5,10 @@ import { fencedTransaction } from 'nestjs-locked/fencing';
 import * as typeorm from 'nestjs-locked/typeorm';
 import { DataSource } from 'typeorm';
 import type { Lease } from '../../../lib/core/index.js';
-import { listClients, useBank } from '../../integration/fencing/clients/bank.fixture.js';
-import { type OpenClient, openClient } from '../../integration/fencing/clients/open-client.mjs';
-import { acquireOlderAndNewer, createLocker } from '../../integration/fencing/leases.fixture.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
+import { listClients, useBank } from '../../support/fencing/bank.fixture.js';
+import { acquireOlderAndNewer, createLocker } from '../../support/fencing/leases.fixture.js';
+import { type OpenClient, openClient } from '../../support/fencing/open-client.mjs';
 
 // Knex and Sequelize print a message when they lose a connection.
 allowWarnings(/^Connection Error: /, /^Rolling back transaction .* failed/);

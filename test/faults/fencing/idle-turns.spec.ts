@@ -2,14 +2,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { INestApplicationContext } from '@nestjs/common';
 import { Locked, type LockModuleOptions, memory } from 'nestjs-locked';
-import { ENGINES, listClients } from '../../integration/fencing/clients/bank.fixture.js';
-import type { SqlClient, SqlDatabase } from '../../integration/fencing/clients/rules/rule.js';
-import { registeredClient, useSqlDatabase } from '../../integration/fencing/clients/rules/sql.fixture.js';
-import { typeOrmClients } from '../../integration/fencing/clients/typeorm/rules.fixture.js';
-import { Gate } from '../../integration/nest/gate.js';
-import { boot } from '../../integration/nest/support.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
+import { ENGINES, listClients } from '../../support/fencing/bank.fixture.js';
+import type { SqlClient, SqlDatabase } from '../../support/fencing/rules/rule.js';
+import { registeredClient, useSqlDatabase } from '../../support/fencing/rules/sql.fixture.js';
+import { typeOrmClients } from '../../support/fencing/rules/typeorm.fixture.js';
+import { Gate } from '../../support/gate.js';
+import { boot } from '../../support/nest/application.js';
 
 type Work = () => unknown;
 type Scenario = (shop: Shop, client: SqlClient, id: number) => Promise<unknown>;

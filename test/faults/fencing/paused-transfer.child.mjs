@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { NestFactory } from '@nestjs/core';
 import { Locked, LockModule } from 'nestjs-locked';
 import { insideTransaction } from 'nestjs-locked/fencing';
-import { openClient } from '../../integration/fencing/clients/open-client.mjs';
+import { openClient } from '../../support/fencing/open-client.mjs';
 
 // Knex and Sequelize print a message when the server ends the connection of the paused transaction.
 console.log = console.warn = () => undefined;

@@ -6,11 +6,11 @@ import { Locked, memory } from 'nestjs-locked';
 import { fencedTransaction } from 'nestjs-locked/fencing';
 import { currentTransaction } from 'nestjs-locked/typeorm';
 import { withSql } from '../../support/clients/with-sql.js';
+import { ENGINES, listClients, useBank } from '../../support/fencing/bank.fixture.js';
+import { createLocker } from '../../support/fencing/leases.fixture.js';
+import { type OpenClient, openClient } from '../../support/fencing/open-client.mjs';
+import { boot } from '../../support/nest/application.js';
 import { IS_FULL_RUN } from '../../support/rounds.js';
-import { boot } from '../../integration/nest/support.js';
-import { createLocker } from '../../integration/fencing/leases.fixture.js';
-import { ENGINES, listClients, useBank } from '../../integration/fencing/clients/bank.fixture.js';
-import { type OpenClient, openClient } from '../../integration/fencing/clients/open-client.mjs';
 
 describe.each(ENGINES)('a registered client on %s', (engine) => {
   const bank = useBank(engine);

@@ -4,8 +4,8 @@ import { type ClientOptions, type ClientProxy, ClientProxyFactory, Transport } f
 import { Locker } from 'nestjs-locked';
 import { redis } from 'nestjs-locked/redis';
 import { firstValueFrom, lastValueFrom } from 'rxjs';
-import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
 import { type Broker, startMosquitto, startNats } from '../../support/brokers/broker.js';
+import { freePorts } from '../../support/free-ports.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import {
   allProcessed,

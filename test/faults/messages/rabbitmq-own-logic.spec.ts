@@ -1,6 +1,6 @@
 import { jest } from '@jest/globals';
-import { Project } from '../../package/released/project.js';
-import { getTarballPath } from '../../package/released/releases.js';
+import { Project } from '../../support/package/project.js';
+import { getTarballPath } from '../../support/package/releases.js';
 import { allProcessed, CONSUMER_SCRIPT, orders, TEST_TIMEOUT_MS } from './fleet.js';
 import { useRabbitMq } from './rabbitmq.fixture.js';
 

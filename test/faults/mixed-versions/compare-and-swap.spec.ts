@@ -3,8 +3,8 @@
 import { randomUUID } from 'node:crypto';
 import * as presentBackend from '../../../lib/backends/compare-and-swap/index.js';
 import * as presentCore from '../../../lib/core/index.js';
-import { listReleasesFrom } from '../../package/released/releases.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
+import { listReleasesFrom } from '../../support/package/releases.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { countWaiters, DIRECTIONS, type Version } from './fleet/fleet.js';
 import { createReleaseLoader } from './fleet/load-package.js';

@@ -3,8 +3,8 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { Project } from '../../package/released/project.js';
-import { getTarballPath } from '../../package/released/releases.js';
+import { Project } from '../../support/package/project.js';
+import { getTarballPath } from '../../support/package/releases.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
 
 const SCRIPT = 'test/faults/mixed-versions/cron/app.child.mjs';

@@ -1,7 +1,7 @@
 // A release and the present package fence each other through one fence table, as in a rolling deployment. Both run in
 // this process, each with its own connections to a real server.
-import { listReleasesFrom, PREVIOUS_RELEASE, type Release } from '../../package/released/releases.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
+import { listReleasesFrom, PREVIOUS_RELEASE, type Release } from '../../support/package/releases.js';
 import { oneInQuickRun } from '../../support/rounds.js';
 import { Application, type Method, METHODS } from './fencing/application.js';
 import { Database } from './fencing/database.js';

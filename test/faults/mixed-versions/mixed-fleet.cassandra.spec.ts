@@ -1,6 +1,6 @@
 import { lockTableCql } from '../../../lib/backends/cassandra/index.js';
-import { listReleasesFrom } from '../../package/released/releases.js';
 import { createCassandraClient, keyspaceOf } from '../../support/clients/with-cassandra.js';
+import { listReleasesFrom } from '../../support/package/releases.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
 import { describeClaims } from './fleet/describe-claims.js';
 import { describeLocks } from './fleet/describe-locks.js';

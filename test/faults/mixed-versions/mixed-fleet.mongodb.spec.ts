@@ -1,5 +1,5 @@
 import { MongoClient } from 'mongodb';
-import { listReleasesFrom } from '../../package/released/releases.js';
+import { listReleasesFrom } from '../../support/package/releases.js';
 import { MongodbReplicaSet } from '../../support/servers/mongodb-replica-set.js';
 import { describeClaims } from './fleet/describe-claims.js';
 import { describeLocks } from './fleet/describe-locks.js';

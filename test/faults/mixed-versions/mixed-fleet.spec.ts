@@ -1,8 +1,8 @@
 // Runs each release from storage format 2 on with current processes: the queue, shared locks, permits, jobs, heartbeats
 // and claims. A quick run omits some of the older releases, and only the previous release has the rounds of a full run.
-import { DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../../integration/security/dedicated-backends.js';
-import { listReleasesFrom } from '../../package/released/releases.js';
+import { listReleasesFrom } from '../../support/package/releases.js';
 import { firstInQuickRun, halfInQuickRun, oneInQuickRun } from '../../support/rounds.js';
+import { DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../../support/security/dedicated-backends.js';
 import { describeClaims } from './fleet/describe-claims.js';
 import { describeLocks } from './fleet/describe-locks.js';
 import { describeOperations, describeOtherKeys } from './fleet/describe-operations.js';

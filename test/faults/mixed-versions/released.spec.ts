@@ -1,10 +1,10 @@
 // Runs the release with storage format 1 and current processes on the same keys.
 import { join } from 'node:path';
-import { DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../../integration/security/dedicated-backends.js';
+import { Project } from '../../support/package/project.js';
+import { getTarballPath, worksInFirstRelease } from '../../support/package/releases.js';
 import { COUNTER_SCRIPT, runCounterProcesses, expectNoStarvation } from '../../support/processes/counter-processes.js';
 import { halfInQuickRun, rounds } from '../../support/rounds.js';
-import { Project } from '../../package/released/project.js';
-import { getTarballPath, worksInFirstRelease } from '../../package/released/releases.js';
+import { DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../../support/security/dedicated-backends.js';
 
 describe('a mixed fleet with release ad8d57a', () => {
   let released: Project;

@@ -1,10 +1,10 @@
 import { isBusy } from '../../../lib/core/contract/backend.js';
-import type { Clock } from '../../../lib/core/time/clock.js';
 import { OPERATION_TIMEOUT_MS } from '../../../lib/core/index.js';
-import type { Call } from '../../unit/core/support/faulty-backend.js';
+import type { Clock } from '../../../lib/core/time/clock.js';
+import type { Call } from '../../support/core/faulty-backend.js';
 import type { CallObserver } from './network.js';
-import type { RunReport } from './run-report.js';
 import { PossibleStates } from './possible-states.js';
+import type { RunReport } from './run-report.js';
 
 interface TokenBlock {
   readonly owner: string;

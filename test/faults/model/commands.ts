@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import type { HandOver, LockMode } from '../../../lib/core/index.js';
-import type { Operation } from '../../unit/core/support/faulty-backend.js';
+import type { Operation } from '../../support/core/faulty-backend.js';
 
 /** The lock options of a call. Durations are in ms. */
 export interface CallOptions {

@@ -1,10 +1,10 @@
-import type { Clock } from '../../../lib/core/time/clock.js';
 import { isLockError, type Lease, LockLostError, type LostReason } from '../../../lib/core/index.js';
-import type { Grant } from '../../unit/core/support/faulty-backend.js';
+import type { Clock } from '../../../lib/core/time/clock.js';
+import type { Grant } from '../../support/core/faulty-backend.js';
+import type { BackendOracle } from './backend-oracle.js';
 import type { CallOptions } from './commands.js';
 import type { MemoryClient } from './memory-client.js';
 import { MAX_LATENCY_MS } from './network.js';
-import type { BackendOracle } from './backend-oracle.js';
 import type { RunReport } from './run-report.js';
 
 export interface MemoryTrackedLease {

@@ -1,11 +1,11 @@
 import type { LockBackend } from '../../../lib/core/contract/backend.js';
 import { Locker } from '../../../lib/core/index.js';
 import type { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
-import { FaultyBackend, type Operation } from '../../unit/core/support/faulty-backend.js';
-import { QueueingBackend } from '../../unit/core/support/queueing-backend.js';
+import { FaultyBackend, type Operation } from '../../support/core/faulty-backend.js';
+import { QueueingBackend } from '../../support/core/queueing-backend.js';
 import type { CommandOf } from './commands.js';
-import { Network, type CallObserver } from './network.js';
 import type { ModelClient } from './model-runner.js';
+import { Network, type CallObserver } from './network.js';
 import { ProcessClock } from './process-clock.js';
 
 const OPERATIONS: readonly Operation[] = ['acquire', 'renew', 'release', 'abandon', 'freed', 'admits', 'ping'];

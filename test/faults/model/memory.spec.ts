@@ -1,14 +1,14 @@
 import fc from 'fast-check';
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
+import { grantFaults } from '../../support/faulty-backends/grant-faults.js';
+import { holdFaults } from '../../support/faulty-backends/hold-faults.js';
 import { createSeededRandom } from '../../support/random.js';
-import { grantFaults } from '../../unit/testing/grant-faults.js';
-import { holdFaults } from '../../unit/testing/hold-faults.js';
+import { rounds } from '../../support/rounds.js';
 import { type Command, generateCommands } from './commands.js';
 import { COUNTEREXAMPLES } from './counterexamples.js';
 import { POLLED, QUEUED } from './memory-client.js';
 import { type BackendFactory, MemoryModel, MEMORY_PARAMETERS } from './memory.model.js';
 import { assertPassed, getRunOptions } from './replay.js';
-import { rounds } from '../../support/rounds.js';
 
 const SPEC = 'test/faults/model/memory.spec.ts';
 const LENGTH = { minLength: 5, maxLength: 25 };

@@ -1,6 +1,6 @@
-import type { Clock } from '../../../lib/core/time/clock.js';
 import { LockBackendError, OPERATION_TIMEOUT_MS } from '../../../lib/core/index.js';
-import { type Call, type Fault, never, type Operation, pause } from '../../unit/core/support/faulty-backend.js';
+import type { Clock } from '../../../lib/core/time/clock.js';
+import { type Call, type Fault, never, type Operation, pause } from '../../support/core/faulty-backend.js';
 import type { CommandOf, FaultEffect } from './commands.js';
 import type { ProcessClock } from './process-clock.js';
 

@@ -1,5 +1,5 @@
 import { isBusy } from '../../../lib/core/contract/backend.js';
-import type { Call } from '../../unit/core/support/faulty-backend.js';
+import type { Call } from '../../support/core/faulty-backend.js';
 
 /** With more possible states than this, the key's state counts as unknown for the rest of the run. */
 const MAX_STATES = 16;

@@ -1,8 +1,8 @@
 import type { INestApplicationContext } from '@nestjs/common';
 import { LockedStore } from 'nestjs-locked/nestjs-locks';
 import { MarkLocks } from '../../../lib/nest/nestjs-locks/mark-locks.js';
-import { boot } from '../../integration/nest/support.js';
 import { RedisFixture } from '../../support/fixtures/redis.fixture.js';
+import { boot } from '../../support/nest/application.js';
 import { LocksModule } from '../../support/nestjs-locks/index.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 

@@ -3,11 +3,11 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { resolve } from 'node:path';
 import { jest } from '@jest/globals';
-import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
 import { WorkerPool } from '../../../sample-app/src/gateway/worker-pool.service.js';
 import { PROBE_AFTER_MS } from '../../../sample-app/src/gateway/worker.client.js';
 import { PLACE_ORDER } from '../../../sample-app/src/messages.js';
-import { fakeRxjsTimeouts, useDatabaseFile } from '../../e2e/shop.fixture.js';
+import { fakeRxjsTimeouts, useDatabaseFile } from '../../support/fixtures/shop.fixture.js';
+import { freePorts } from '../../support/free-ports.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 
 const TIMEOUT_MS = 120_000;

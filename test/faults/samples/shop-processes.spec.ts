@@ -2,11 +2,11 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import request from 'supertest';
-import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
 import { WorkerClient } from '../../../sample-app/src/gateway/worker.client.js';
 import { PLACE_ORDER } from '../../../sample-app/src/messages.js';
 import type { PaymentStatus } from '../../../sample-app/src/orders/payments.service.js';
 import type { PlaceOrderDto } from '../../../sample-app/src/orders/place-order.dto.js';
+import { freePorts } from '../../support/free-ports.js';
 import { firstInQuickRun } from '../../support/rounds.js';
 import { startRedis } from '../../support/servers/redis-server.js';
 import { startSqlServer } from '../../support/servers/sql-server.js';

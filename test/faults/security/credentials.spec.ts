@@ -1,18 +1,18 @@
 // Preloaded because Jest fails when concurrent dynamic imports share a module.
 import '../../../lib/backends/sql/mysql/index.js';
 import '../../../lib/backends/sql/postgres/index.js';
-import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
-import { lockChannels } from '../../../lib/core/index.js';
 import { isLockError } from '../../../lib/core/contract/errors.js';
-import { subscribeTo } from '../../support/subscribe-to.js';
+import { lockChannels } from '../../../lib/core/index.js';
+import { freePorts } from '../../support/free-ports.js';
+import { findLeaks } from '../../support/security/canary.js';
+import { MALFORMED, type Ports, WELL_FORMED } from '../../support/security/credential-urls.js';
+import { exerciseBackend, listLeaks, type Attempt } from '../../support/security/exercise-backend.js';
+import { LogRecorder } from '../../support/security/log.recorder.js';
+import { startRestrictedZookeeper } from '../../support/security/restricted-zookeeper.js';
 import { startRedis } from '../../support/servers/redis-server.js';
 import { startMariadb, startPostgres } from '../../support/servers/sql-server.js';
 import { stopAll, startTogether } from '../../support/servers/start-together.js';
-import { exerciseBackend, listLeaks, type Attempt } from '../../integration/security/exercise-backend.js';
-import { findLeaks } from '../../integration/security/canary.js';
-import { MALFORMED, type Ports, WELL_FORMED } from '../../integration/security/credential-urls.js';
-import { LogRecorder } from '../../integration/security/log.recorder.js';
-import { startRestrictedZookeeper } from '../../integration/security/restricted-zookeeper.js';
+import { subscribeTo } from '../../support/subscribe-to.js';
 
 const recorder = new LogRecorder();
 const events: unknown[] = [];

@@ -1,6 +1,6 @@
-import { pollUntil } from '../../support/timing/poll-until.js';
 import { runNode } from '../../support/processes/run-node.js';
-import { DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../../integration/security/dedicated-backends.js';
+import { DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../../support/security/dedicated-backends.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 
 interface Report {
   readonly waiterCode: string;

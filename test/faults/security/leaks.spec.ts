@@ -1,11 +1,11 @@
 import { runNode } from '../../support/processes/run-node.js';
-import { pollUntil } from '../../support/timing/poll-until.js';
+import { rounds } from '../../support/rounds.js';
 import {
   type DedicatedBackend,
   DEDICATED_BACKEND_NAMES,
   DEDICATED_BACKENDS,
-} from '../../integration/security/dedicated-backends.js';
-import { rounds } from '../../support/rounds.js';
+} from '../../support/security/dedicated-backends.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 
 /** For a longer run: `LOCKED_LEAK_CYCLES=100000 npx jest test/faults/security/leaks`. */
 const CYCLES = Number(process.env['LOCKED_LEAK_CYCLES'] ?? rounds('leakCycles'));

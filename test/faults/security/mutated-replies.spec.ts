@@ -1,12 +1,12 @@
 import { loadBackend } from '../../../lib/backends/backend.loader.js';
 import { isLockError, type Lease, Locker } from '../../../lib/core/index.js';
-import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
-import { ensureConnected } from '../../support/clients/ensure-connected.js';
-import { timeoutForRounds, rounds } from '../../support/rounds.js';
-import { createSeededRandom } from '../../support/random.js';
-import { pollUntil } from '../../support/timing/poll-until.js';
-import { type DedicatedBackend, DEDICATED_BACKENDS } from '../../integration/security/dedicated-backends.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
+import { ensureConnected } from '../../support/clients/ensure-connected.js';
+import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
+import { createSeededRandom } from '../../support/random.js';
+import { timeoutForRounds, rounds } from '../../support/rounds.js';
+import { type DedicatedBackend, DEDICATED_BACKENDS } from '../../support/security/dedicated-backends.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 
 // The drivers print whatever they make of the random replies.
 allowWarnings(/^(?!NESTJS_LOCKED_|MaxListenersExceededWarning)/);

@@ -1,11 +1,11 @@
 import { inspect } from 'node:util';
 import { loadBackend } from '../../../lib/backends/backend.loader.js';
 import { type AcquireRequest, type LockBackend, lockChannels, Locker } from '../../../lib/core/index.js';
-import { subscribeTo } from '../../support/subscribe-to.js';
-import { startRedis } from '../../support/servers/redis-server.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
-import { findLeaks } from '../../integration/security/canary.js';
-import { DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../../integration/security/dedicated-backends.js';
+import { findLeaks } from '../../support/security/canary.js';
+import { DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../../support/security/dedicated-backends.js';
+import { startRedis } from '../../support/servers/redis-server.js';
+import { subscribeTo } from '../../support/subscribe-to.js';
 
 /** Short, but long enough to survive a brief stall of the machine. */
 const LEASE = { lease: 3_000 } as const;

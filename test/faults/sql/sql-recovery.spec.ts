@@ -4,11 +4,11 @@ import { jest } from '@jest/globals';
 import { MysqlRunner } from '../../../lib/backends/sql/mysql/mysql.runner.js';
 import { ConnectionScheduler } from '../../../lib/backends/sql/pool/connection-scheduler.js';
 import { LockBackendError, type Locker } from '../../../lib/core/index.js';
-import { DEDICATED_BACKENDS, type DedicatedBackend } from '../../integration/security/dedicated-backends.js';
 import { Lockers } from '../../support/cli/lockers.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { latency } from '../../support/proxy/toxics.js';
 import { IS_FULL_RUN } from '../../support/rounds.js';
+import { DEDICATED_BACKENDS, type DedicatedBackend } from '../../support/security/dedicated-backends.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 
 const createBusyPoolError = () => new LockBackendError('Busy pool.', { outcome: 'not-applied', transient: true });

@@ -1,18 +1,18 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isGrant, type LockTable } from '../../../lib/backends/sql/table/lock-table.js';
 import { encodeFirstHolder, SharedHolderList } from '../../../lib/backends/sql/shared-locks/shared-holder-list.js';
+import { isGrant, type LockTable } from '../../../lib/backends/sql/table/lock-table.js';
 import { type AcquireRequest, isBusy, type LockBackend, Locker } from '../../../lib/core/index.js';
-import { pollUntil } from '../../support/timing/poll-until.js';
-import { COUNTER_SCRIPT, runCountersAndReaders, READER_SCRIPT } from '../../support/processes/counter-processes.js';
-import { assertInTime, retryOnStall } from '../../support/timing/retry-on-stall.js';
-import { timeoutForRounds, oneInQuickRun, rounds } from '../../support/rounds.js';
 import {
   SQL_BACKEND_NAMES,
   SQL_BACKEND_FIXTURES,
   type SqlBackendFixture,
-} from '../../integration/backends/sql-backend.fixtures.js';
+} from '../../support/fixtures/sql-backend.fixtures.js';
 import { acquireOrFail, createAcquireRequest } from '../../support/fixtures/sqlite-lock-file.js';
+import { COUNTER_SCRIPT, runCountersAndReaders, READER_SCRIPT } from '../../support/processes/counter-processes.js';
+import { timeoutForRounds, oneInQuickRun, rounds } from '../../support/rounds.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
+import { assertInTime, retryOnStall } from '../../support/timing/retry-on-stall.js';
 
 const LEASE_MS = 60_000;
 const SHARED = { mode: 'shared' } as const;

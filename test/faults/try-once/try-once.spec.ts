@@ -1,5 +1,5 @@
-import { DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../../integration/security/dedicated-backends.js';
 import { halfInQuickRun } from '../../support/rounds.js';
+import { DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../../support/security/dedicated-backends.js';
 import { tryAfterHandover } from './handed-over-permit.js';
 
 it.each(halfInQuickRun(1, DEDICATED_BACKEND_NAMES))(

@@ -12,12 +12,12 @@ import { allowWarnings } from '../../support/allow-warnings.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
 import { withSql } from '../../support/clients/with-sql.js';
 import { defineBank } from '../../support/fixtures/unit-of-work.fixture.js';
+import { boot } from '../../support/nest/application.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { latency } from '../../support/proxy/toxics.js';
 import { refusalOf } from '../../support/refusal-of.js';
 import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { type SqlServer, startSqlServer } from '../../support/servers/sql-server.js';
-import { boot } from '../nest/support.js';
 
 const warnings = captureWarnings();
 allowWarnings(/will fail on the data source.*Row-level security/, /\[ExceptionHandler\] Lock/);

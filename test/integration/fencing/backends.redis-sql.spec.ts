@@ -7,10 +7,10 @@ import { redis } from '../../../lib/backends/redis/index.js';
 import { fencedTransaction, sqlite } from '../../../lib/backends/typeorm/index.js';
 import { Locker, LockUsageError, StaleTokenError } from '../../../lib/core/index.js';
 import { type FenceExecutor, guard, parseFencingToken, resetFence } from '../../../lib/fencing/index.js';
+import { captureWarnings } from '../../support/capture-warnings.js';
+import { FencingFixture, sell, readSold, createStock, FIXTURE_ENGINES } from '../../support/fencing/fencing.fixture.js';
 import { RedisKeyspace } from '../../support/servers/redis-keyspace.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
-import { FencingFixture, sell, readSold, createStock, FIXTURE_ENGINES } from './fencing.fixture.js';
-import { captureWarnings } from '../../support/capture-warnings.js';
 
 describe('fencing with leases from different backends', () => {
   let server: Server;

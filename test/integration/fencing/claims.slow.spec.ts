@@ -2,11 +2,11 @@ import type { DataSource } from 'typeorm';
 import { fencedTransaction as fencedOnTypeorm } from '../../../lib/backends/typeorm/index.js';
 import type { Claim } from '../../../lib/core/index.js';
 import { fencedTransaction } from '../../../lib/fencing/index.js';
+import { ENGINES, useBank } from '../../support/fencing/bank.fixture.js';
+import { createStock, FencingFixture, FIXTURE_ENGINES, sell } from '../../support/fencing/fencing.fixture.js';
+import { type OpenClient, openClient } from '../../support/fencing/open-client.mjs';
+import { takeExpiredAndNewer } from '../../support/fencing/rules/fence.rules.js';
 import { firstInQuickRun } from '../../support/rounds.js';
-import { ENGINES, useBank } from './clients/bank.fixture.js';
-import { type OpenClient, openClient } from './clients/open-client.mjs';
-import { takeExpiredAndNewer } from './clients/rules/fence.rules.js';
-import { createStock, FencingFixture, FIXTURE_ENGINES, sell } from './fencing.fixture.js';
 
 describe.each(firstInQuickRun(ENGINES))('a fenced transaction under a claim on %s', (engine) => {
   const bank = useBank(engine);

@@ -6,10 +6,10 @@ import knex, { type Knex } from 'knex';
 import { Pool } from 'pg';
 import { StaleTokenError, type Lease } from '../../../lib/core/index.js';
 import { guard } from '../../../lib/fencing/index.js';
-import { runNpm, pack } from '../../package/packed.js';
-import { IS_FULL_RUN } from '../../support/rounds.js';
+import { FencingFixture, acquireOlderAndNewer } from '../../support/fencing/fencing.fixture.js';
+import { runNpm, pack } from '../../support/package/packed.js';
 import { runNode } from '../../support/processes/run-node.js';
-import { FencingFixture, acquireOlderAndNewer } from './fencing.fixture.js';
+import { IS_FULL_RUN } from '../../support/rounds.js';
 
 /** An application that accesses its database with a library other than TypeORM. */
 interface Client {

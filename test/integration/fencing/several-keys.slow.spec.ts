@@ -2,8 +2,8 @@ import type { DataSource } from 'typeorm';
 import { fencedTransaction } from '../../../lib/backends/typeorm/index.js';
 import { currentLease, findCurrentLease, type Lease, StaleTokenError } from '../../../lib/core/index.js';
 import { guard } from '../../../lib/fencing/index.js';
+import { createLocker, FencingFixture, readFences } from '../../support/fencing/fencing.fixture.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
-import { createLocker, FencingFixture, readFences } from './fencing.fixture.js';
 
 describe('the fencing check in a call with several keys', () => {
   let fixture: FencingFixture;

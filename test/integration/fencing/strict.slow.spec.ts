@@ -7,11 +7,11 @@ import { currentTransaction, fencedTransaction } from 'nestjs-locked/typeorm';
 import pg from 'pg';
 import { DataSource } from 'typeorm';
 import { captureWarnings } from '../../support/capture-warnings.js';
+import { useBank } from '../../support/fencing/bank.fixture.js';
+import { openClient } from '../../support/fencing/open-client.mjs';
 import { caught, decline, DECLINED, defineBank, type Work } from '../../support/fixtures/unit-of-work.fixture.js';
+import { boot } from '../../support/nest/application.js';
 import { refusalOf } from '../../support/refusal-of.js';
-import { boot } from '../nest/support.js';
-import { useBank } from './clients/bank.fixture.js';
-import { openClient } from './clients/open-client.mjs';
 
 interface Queryable {
   query(sql: string): Promise<unknown>;

@@ -7,7 +7,7 @@ import { Registry } from 'prom-client';
 import { Leader, type Lease, Locked } from 'nestjs-locked';
 import { LockOpenTelemetryModule } from 'nestjs-locked/opentelemetry';
 import { LockPrometheusModule } from 'nestjs-locked/prom-client';
-import { boot } from '../nest/support.js';
+import { boot } from '../../support/nest/application.js';
 
 @Injectable()
 class Tasks {

@@ -17,13 +17,13 @@ import { from, lastValueFrom } from 'rxjs';
 import request from 'supertest';
 import { Leader, type Lease, Locked, LockModule, LockService, memory, UseLock } from 'nestjs-locked';
 import { LockOpenTelemetryModule } from 'nestjs-locked/opentelemetry';
+import { allowWarnings } from '../../support/allow-warnings.js';
 import { type Exporter, EXPORTERS } from '../../support/metric-exporters.js';
+import { boot, serve, until } from '../../support/nest/application.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { startServer } from '../../support/servers/start-server.js';
 import { inSpan, lockedCallPaths, recordSpans } from '../../support/span-recorder.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
-import { boot, serve, until } from '../nest/support.js';
-import { allowWarnings } from '../../support/allow-warnings.js';
 
 allowWarnings(/^NESTJS_LOCKED_METRICS .* no meter provider/);
 

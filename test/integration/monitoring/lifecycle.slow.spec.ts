@@ -5,7 +5,7 @@ import { Locker, LockService, memory } from 'nestjs-locked';
 import { instrumentLocks } from 'nestjs-locked/opentelemetry';
 import { captureWarnings } from '../../support/capture-warnings.js';
 import { EXPORTERS } from '../../support/metric-exporters.js';
-import { boot } from '../nest/support.js';
+import { boot } from '../../support/nest/application.js';
 
 const warnings = captureWarnings();
 

@@ -5,7 +5,7 @@ import * as locked from 'nestjs-locked';
 import * as rxjs from 'rxjs';
 import request from 'supertest';
 import { readCodeBlocks } from '../../support/manual.js';
-import { serve } from '../nest/support.js';
+import { serve } from '../../support/nest/application.js';
 
 const ERRORS = [
   new locked.LockLostError('expired', {}),

@@ -8,13 +8,13 @@ import { Test } from '@nestjs/testing';
 import { Queue, Worker } from 'bullmq';
 import { Locked, LockModule, LockService, type ShutdownOptions } from 'nestjs-locked';
 import { redis } from 'nestjs-locked/redis';
+import { Gate } from '../../support/gate.js';
+import { boot } from '../../support/nest/application.js';
 import { timeoutForRounds, rounds } from '../../support/rounds.js';
 import { RedisKeyspace } from '../../support/servers/redis-keyspace.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
 import { createUniqueName } from '../../support/servers/unique-name.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
-import { Gate } from './gate.js';
-import { boot } from './support.js';
 
 const JOBS = 491;
 /** Part of the name of every queue and lock, because the server may be shared. */

@@ -12,7 +12,7 @@ import { fenceTableDdl } from 'nestjs-locked/fencing';
 import { currentTransaction } from 'nestjs-locked/typeorm';
 import { captureWarnings } from '../../support/capture-warnings.js';
 import { sqliteDriver } from '../../support/clients/sqlite-engines.js';
-import { serve } from './support.js';
+import { serve } from '../../support/nest/application.js';
 
 const lease = '1s';
 

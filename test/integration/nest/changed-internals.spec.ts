@@ -6,7 +6,7 @@ import { CqrsModule, EventBus } from '@nestjs/cqrs';
 import { EventEmitter2, EventEmitterModule } from '@nestjs/event-emitter';
 import { EventPattern, ServerKafka, ServerRMQ, ServerTCP } from '@nestjs/microservices';
 import { Locked, LockModule, memory } from 'nestjs-locked';
-import { boot } from './support.js';
+import { boot } from '../../support/nest/application.js';
 
 // Each test imitates a future version by taking one member away from the installed packages.
 describe('a missing internal of NestJS', () => {

@@ -3,7 +3,7 @@ import { Injectable, type OnApplicationShutdown } from '@nestjs/common';
 import { CommandHandler, CqrsModule, EventBus, EventsHandler, ofType, Saga } from '@nestjs/cqrs';
 import { Locked, LockService } from 'nestjs-locked';
 import { map, type Observable } from 'rxjs';
-import { boot } from './support.js';
+import { boot } from '../../support/nest/application.js';
 
 class OrderPaid {
   readonly orderId = 7;

@@ -2,7 +2,7 @@ import { jest } from '@jest/globals';
 import type { INestApplicationContext } from '@nestjs/common';
 import { Cron, ScheduleModule } from '@nestjs/schedule';
 import { type LockedOptions, Locked, memory } from 'nestjs-locked';
-import { boot } from './support.js';
+import { boot } from '../../support/nest/application.js';
 
 const INSTANCES = 12;
 const MINUTES = 5;

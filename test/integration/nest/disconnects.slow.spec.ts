@@ -19,10 +19,10 @@ import { ExpressAdapter } from '@nestjs/platform-express';
 import { type Observable, of } from 'rxjs';
 import { LockAbortedError, Locked, LockModule, LockService, memory, UseLock } from 'nestjs-locked';
 import { getLocker } from '../../../lib/nest/service/lock.service.js';
+import { Gate } from '../../support/gate.js';
 import { loadFastify } from '../../support/jest/load-fastify.js';
+import { until } from '../../support/nest/application.js';
 import { overHttp1, overHttp2, UNANSWERED } from './cancelled-requests.js';
-import { Gate } from './gate.js';
-import { until } from './support.js';
 
 const { FastifyAdapter } = await loadFastify();
 

@@ -11,10 +11,10 @@ import { ExpressAdapter } from '@nestjs/platform-express';
 import { lastValueFrom, type Observable, of } from 'rxjs';
 import request from 'supertest';
 import { Locked, LockModule, LockService, memory } from 'nestjs-locked';
+import { Gate } from '../../support/gate.js';
 import { loadFastify } from '../../support/jest/load-fastify.js';
+import { until } from '../../support/nest/application.js';
 import { overHttp1, overHttp2, UNANSWERED } from './cancelled-requests.js';
-import { Gate } from './gate.js';
-import { until } from './support.js';
 
 const { FastifyAdapter } = await loadFastify();
 

@@ -24,7 +24,7 @@ import {
   StaleTokenError,
   UseLock,
 } from 'nestjs-locked';
-import { boot, serve } from './support.js';
+import { boot, serve } from '../../support/nest/application.js';
 
 const BUSY = 'The resource is in use. Try again later.';
 const TIMEOUT = 'Timed out waiting for the resource, which is in use. Try again later.';

@@ -15,7 +15,7 @@ import { type ClientProxy, ClientProxyFactory, MessagePattern, Transport } from 
 import request from 'supertest';
 import { lastValueFrom } from 'rxjs';
 import { type LockBusyError, LockError, Locked, LockService } from 'nestjs-locked';
-import { serve } from './support.js';
+import { serve } from '../../support/nest/application.js';
 
 @Injectable()
 class Orders {

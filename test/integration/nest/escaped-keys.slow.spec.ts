@@ -11,10 +11,10 @@ import request from 'supertest';
 import ts from 'typescript';
 import { DataSource } from 'typeorm';
 import { captureWarnings } from '../../support/capture-warnings.js';
+import { Gate } from '../../support/gate.js';
 import { readCodeBlocks } from '../../support/manual.js';
+import { boot, serve, until } from '../../support/nest/application.js';
 import { type SqlServer, startPostgres } from '../../support/servers/sql-server.js';
-import { Gate } from './gate.js';
-import { boot, serve, until } from './support.js';
 
 const SHOW = 'show-19:30';
 const WARNING: unknown = expect.stringContaining('NESTJS_LOCKED_KEY This process has locked both');

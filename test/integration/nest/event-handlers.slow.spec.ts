@@ -8,10 +8,10 @@ import { currentLease, detached, findCurrentLease, Locked, LockService, memory }
 import { provideFakeLocks } from 'nestjs-locked/testing';
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import { systemClock } from '../../../lib/core/time/clock.js';
-import { delayReply, FaultyBackend } from '../../unit/core/support/faulty-backend.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
-import { Gate } from './gate.js';
-import { boot, getResultOrCode, until } from './support.js';
+import { delayReply, FaultyBackend } from '../../support/core/faulty-backend.js';
+import { Gate } from '../../support/gate.js';
+import { boot, getResultOrCode, until } from '../../support/nest/application.js';
 
 const KEY = 'account:1';
 

@@ -17,7 +17,7 @@ import {
 } from '@nestjs/graphql';
 import request from 'supertest';
 import { currentLease, Locked, LockService, UseLock } from 'nestjs-locked';
-import { boot, serve } from './support.js';
+import { boot, serve } from '../../support/nest/application.js';
 
 @ObjectType()
 class Order {

@@ -14,7 +14,7 @@ import {
   memory,
   StaleTokenError,
 } from 'nestjs-locked';
-import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
+import { freePorts } from '../../support/free-ports.js';
 
 const ERRORS: Record<string, () => Error> = {
   stale: () => new StaleTokenError({}),

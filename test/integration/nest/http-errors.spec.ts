@@ -29,7 +29,7 @@ import {
 } from 'nestjs-locked';
 import { provideFakeLocks } from 'nestjs-locked/testing';
 import { Test } from '@nestjs/testing';
-import { serve } from './support.js';
+import { serve } from '../../support/nest/application.js';
 
 /** The catch-all filter from the NestJS documentation. */
 @Catch()

@@ -35,11 +35,11 @@ import {
   memory,
   UseLock,
 } from 'nestjs-locked';
-import { LOCKERS } from '../../../lib/nest/service/open-lockers.js';
 import type { Lockers } from '../../../lib/nest/service/lock.service.js';
+import { LOCKERS } from '../../../lib/nest/service/open-lockers.js';
+import { Gate } from '../../support/gate.js';
+import { nextRefusal } from '../../support/nest/refusal.js';
 import { IS_NESTJS_11 } from '../../support/nestjs-version.js';
-import { Gate } from './gate.js';
-import { nextRefusal } from './refusal.js';
 
 const getOrderKey = (context: { switchToHttp(): { getRequest<T>(): T } }): string =>
   `order:${context.switchToHttp().getRequest<{ params: { id: string } }>().params.id}`;

@@ -21,7 +21,7 @@ import {
 import request from 'supertest';
 import { lastValueFrom, type Observable, throwError } from 'rxjs';
 import { currentLease, LockBusyError, Locked, LockService, UseLock } from 'nestjs-locked';
-import { callWhileHeldAndFree, serve } from './support.js';
+import { callWhileHeldAndFree, serve } from '../../support/nest/application.js';
 
 interface Order {
   readonly id: string;

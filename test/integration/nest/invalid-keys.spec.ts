@@ -11,7 +11,7 @@ import {
 } from '@nestjs/common';
 import request from 'supertest';
 import { currentLease, Locked, UseLock } from 'nestjs-locked';
-import { serve } from './support.js';
+import { serve } from '../../support/nest/application.js';
 
 interface Cart {
   readonly items: readonly { readonly id?: unknown }[];

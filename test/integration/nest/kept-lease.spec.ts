@@ -16,7 +16,7 @@ import {
 import { currentLease, detached, Locked, Locker, LockService } from 'nestjs-locked';
 import { bindLocks, FakeLocks } from 'nestjs-locked/testing';
 import { captureWarnings } from '../../support/capture-warnings.js';
-import { Gate } from './gate.js';
+import { Gate } from '../../support/gate.js';
 import { compareLeases, KEY, readTokens, Shop } from './kept-lease.fixture.js';
 
 const warnings = captureWarnings();

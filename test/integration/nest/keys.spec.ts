@@ -1,6 +1,6 @@
 import { type INestApplicationContext, Injectable } from '@nestjs/common';
 import { currentLease, Locked, LockKey } from 'nestjs-locked';
-import { boot, wrapMethod, callWhileHeldAndFree } from './support.js';
+import { boot, wrapMethod, callWhileHeldAndFree } from '../../support/nest/application.js';
 
 interface Order {
   readonly sku: { readonly id: number };

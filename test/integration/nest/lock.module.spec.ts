@@ -14,7 +14,7 @@ import {
   LockService,
   memory,
 } from 'nestjs-locked';
-import { Gate } from './gate.js';
+import { Gate } from '../../support/gate.js';
 
 @Injectable()
 class Orders {

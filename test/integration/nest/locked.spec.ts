@@ -13,7 +13,7 @@ import {
   memory,
   UseLock,
 } from 'nestjs-locked';
-import { Gate } from './gate.js';
+import { Gate } from '../../support/gate.js';
 
 const wrapMethod: MethodDecorator = (_target, _property, descriptor) => {
   const method = descriptor.value as (...args: unknown[]) => unknown;

@@ -6,7 +6,7 @@ import { ClientProxyFactory, EventPattern, MessagePattern, Payload, Transport } 
 import { lastValueFrom } from 'rxjs';
 import request from 'supertest';
 import { LockBackendError, Locked, LockService, LockShutdownError } from 'nestjs-locked';
-import { serve, until } from './support.js';
+import { serve, until } from '../../support/nest/application.js';
 
 const IDS = Array.from({ length: 20 }, (_, index) => `item-${String(index)}`);
 const sharedError = new LockShutdownError();

@@ -16,8 +16,8 @@ import { fencedTransaction } from 'nestjs-locked/typeorm';
 import { listScopes, runAsSeparateCaller } from '../../../lib/core/lease/current-lease.js';
 import type { HeldLease } from '../../../lib/core/lease/held-lease.js';
 import { sqliteDriver } from '../../support/clients/sqlite-engines.js';
-import { Gate } from './gate.js';
-import { boot, getResultOrCode, serve } from './support.js';
+import { Gate } from '../../support/gate.js';
+import { boot, getResultOrCode, serve } from '../../support/nest/application.js';
 
 type Work = () => unknown;
 

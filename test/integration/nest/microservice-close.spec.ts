@@ -3,8 +3,8 @@ import { Module } from '@nestjs/common';
 import { NestApplicationContext, NestFactory } from '@nestjs/core';
 import { type MicroserviceOptions, Server } from '@nestjs/microservices';
 import { LockModule, LockService, memory } from 'nestjs-locked';
+import { getResultOrCode } from '../../support/nest/application.js';
 import { IS_NESTJS_11 } from '../../support/nestjs-version.js';
-import { getResultOrCode } from './support.js';
 
 /** An imitation of a transport whose `close()` waits for its running handlers, as that of Kafka does. */
 class GracefulTransport extends Server {

@@ -13,9 +13,9 @@ import {
 } from 'nestjs-locked/typeorm';
 import { sqliteDriver } from '../../support/clients/sqlite-engines.js';
 import { LockFile } from '../../support/fixtures/sqlite-lock-file.js';
+import { boot } from '../../support/nest/application.js';
 import { LocksModule } from '../../support/nestjs-locks/index.js';
 import { startSqlDatabase } from '../../support/servers/sql-database.js';
-import { boot } from './support.js';
 
 @Injectable()
 class Shop {

@@ -17,7 +17,7 @@ import {
 } from 'rxjs';
 import { currentLease, findCurrentLease, Locked, LockModule, LockService, memory } from 'nestjs-locked';
 import { allowWarnings } from '../../support/allow-warnings.js';
-import { nextRefusal } from './refusal.js';
+import { nextRefusal } from '../../support/nest/refusal.js';
 
 /** These aliases hide the return type from the decorator. */
 type Hidden<T> = Observable<T>;

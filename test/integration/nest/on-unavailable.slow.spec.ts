@@ -4,8 +4,8 @@ import { OnEvent } from '@nestjs/event-emitter';
 import { EventPattern } from '@nestjs/microservices';
 import { Leader, type LockBackendError, Locked, Locker, LockService, memory, UseLock } from 'nestjs-locked';
 import { RedisFixture } from '../../support/fixtures/redis.fixture.js';
+import { boot, getResultOrCode } from '../../support/nest/application.js';
 import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
-import { boot, getResultOrCode } from './support.js';
 
 @Injectable()
 class Reports {

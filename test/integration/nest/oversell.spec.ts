@@ -8,9 +8,9 @@ import { DataSource } from 'typeorm';
 import { Locked } from 'nestjs-locked';
 import type { Lockers } from '../../../lib/nest/service/lock.service.js';
 import { LOCKERS } from '../../../lib/nest/service/open-lockers.js';
-import { Gate } from './gate.js';
-import { boot, getResultOrCode, until } from './support.js';
 import { sqliteDriver } from '../../support/clients/sqlite-engines.js';
+import { Gate } from '../../support/gate.js';
+import { boot, getResultOrCode, until } from '../../support/nest/application.js';
 
 const pendingWrites = new AsyncLocalStorage<string[]>();
 let firstCommit = new Gate();

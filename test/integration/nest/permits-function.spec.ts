@@ -4,8 +4,8 @@ import { Controller, type ExecutionContext, Get, Injectable } from '@nestjs/comm
 import { ClientProxyFactory, EventPattern, Transport } from '@nestjs/microservices';
 import { type DroppedEvent, lockChannels, Locked, LockService, memory, UseLock } from 'nestjs-locked';
 import request from 'supertest';
+import { boot, serve, until } from '../../support/nest/application.js';
 import { subscribeTo } from '../../support/subscribe-to.js';
-import { boot, serve, until } from './support.js';
 
 interface Customer {
   readonly id: string;

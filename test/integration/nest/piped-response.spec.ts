@@ -3,7 +3,7 @@ import { get, type IncomingMessage, type ServerResponse } from 'node:http';
 import { PassThrough } from 'node:stream';
 import { Controller, Get, Res } from '@nestjs/common';
 import { Locked } from 'nestjs-locked';
-import { serve, until } from './support.js';
+import { serve, until } from '../../support/nest/application.js';
 
 const VIEWERS = 8;
 const feed = new PassThrough();

@@ -2,7 +2,7 @@ import type { Server } from 'node:http';
 import { Controller, Get, type INestApplication, Injectable, Scope } from '@nestjs/common';
 import request from 'supertest';
 import { currentLease, detached, Locked, LockService } from 'nestjs-locked';
-import { getResultOrCode, serve } from './support.js';
+import { getResultOrCode, serve } from '../../support/nest/application.js';
 
 let running = 0;
 let maxRunning = 0;

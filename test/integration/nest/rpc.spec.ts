@@ -11,7 +11,7 @@ import {
 import { Test } from '@nestjs/testing';
 import { lastValueFrom } from 'rxjs';
 import { currentLease, Locked, LockModule, LockService, memory, UseLock } from 'nestjs-locked';
-import { Gate } from './gate.js';
+import { Gate } from '../../support/gate.js';
 
 interface Order {
   readonly sku: string;

@@ -8,11 +8,11 @@ import { TypeOrmModule } from '@nestjs/typeorm';
 import { Locked, Locker, LockModule, LockService, memory, type ShutdownOptions } from 'nestjs-locked';
 import { redis } from 'nestjs-locked/redis';
 import { DataSource } from 'typeorm';
+import { boot, getResultOrCode } from '../../support/nest/application.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { latency } from '../../support/proxy/toxics.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
-import { boot, getResultOrCode } from './support.js';
 
 describe('a @Locked method that is running when the application closes', () => {
   let server: Server;

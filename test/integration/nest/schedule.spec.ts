@@ -2,7 +2,7 @@ import { type INestApplicationContext, Injectable } from '@nestjs/common';
 import { EventEmitter2, EventEmitterModule, OnEvent } from '@nestjs/event-emitter';
 import { Cron, Interval, ScheduleModule, SchedulerRegistry, Timeout } from '@nestjs/schedule';
 import { currentLease, detached, Locked, LockService } from 'nestjs-locked';
-import { boot, until } from './support.js';
+import { boot, until } from '../../support/nest/application.js';
 
 let runs: string[] = [];
 const recordRun = (): Promise<void> => {

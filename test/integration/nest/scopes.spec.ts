@@ -1,7 +1,7 @@
 import { Controller, Get, Injectable, Param, Scope } from '@nestjs/common';
 import request from 'supertest';
 import { currentLease, Locked, LockNotBoundError } from 'nestjs-locked';
-import { boot, callWhileHeldAndFree, serve } from './support.js';
+import { boot, callWhileHeldAndFree, serve } from '../../support/nest/application.js';
 
 @Injectable()
 class Orders {

@@ -4,7 +4,7 @@ import { Cron, CronExpression, Interval } from '@nestjs/schedule';
 import { Test } from '@nestjs/testing';
 import { Locked, LockModule, type LockModuleOptions, LockService, memory } from 'nestjs-locked';
 import { getShortestInterval } from '../../../lib/nest/schedule/method.schedule.js';
-import { wrapMethod } from './support.js';
+import { wrapMethod } from '../../support/nest/application.js';
 
 let warnings: string[];
 

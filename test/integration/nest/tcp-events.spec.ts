@@ -7,9 +7,9 @@ import { type ClientProxy, ClientProxyFactory, EventPattern, MessagePattern, Tra
 import { Locked, LockModule, LockService, memory } from 'nestjs-locked';
 import { firstValueFrom, timeout } from 'rxjs';
 import { trackTcpServer } from '../../../lib/nest/messages/tcp.js';
-import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
+import { freePorts } from '../../support/free-ports.js';
+import { Gate } from '../../support/gate.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
-import { Gate } from './gate.js';
 
 const tenant = new AsyncLocalStorage<string>();
 let slowGuard: Gate;

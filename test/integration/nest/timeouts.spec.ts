@@ -14,8 +14,8 @@ import {
 import request from 'supertest';
 import { from, NEVER, Observable, takeUntil, throwIfEmpty } from 'rxjs';
 import { Locked, LockService, UseLock } from 'nestjs-locked';
-import { Gate } from './gate.js';
-import { serve } from './support.js';
+import { Gate } from '../../support/gate.js';
+import { serve } from '../../support/nest/application.js';
 
 let gate = new Gate();
 let file: Readable;

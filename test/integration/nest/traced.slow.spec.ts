@@ -1,5 +1,5 @@
 /* Repeats other specs in applications whose providers are wrapped in Proxies. */
-import { useInstrument } from './support.js';
+import { useInstrument } from '../../support/nest/application.js';
 import { tracing } from './tracing.js';
 
 const SPECS = [

@@ -7,7 +7,7 @@ import { defer, lastValueFrom, type Observable } from 'rxjs';
 import request from 'supertest';
 import { detached, Locked, LockService, UseLock } from 'nestjs-locked';
 import { captureWarnings } from '../../support/capture-warnings.js';
-import { serve, until } from './support.js';
+import { serve, until } from '../../support/nest/application.js';
 
 @Injectable()
 class Account {

@@ -2,7 +2,7 @@ import { Controller, Get } from '@nestjs/common';
 import request from 'supertest';
 import { formatKey, Locked, Locker, memory, UseLock } from 'nestjs-locked';
 import { captureWarnings } from '../../support/capture-warnings.js';
-import { serve } from './support.js';
+import { serve } from '../../support/nest/application.js';
 
 const warnings = captureWarnings();
 const WARNING = expect.stringMatching(/^NESTJS_LOCKED_KEY .* looks like a template.* Build the key with formatKey/);

@@ -3,8 +3,8 @@ import { get, type Server, type ServerResponse } from 'node:http';
 import { Controller, Get, type INestApplication } from '@nestjs/common';
 import { defer, lastValueFrom, type Observable } from 'rxjs';
 import { Locked, LockService } from 'nestjs-locked';
-import { Gate } from './gate.js';
-import { serve } from './support.js';
+import { Gate } from '../../support/gate.js';
+import { serve } from '../../support/nest/application.js';
 
 /** Imitates a remote call, which unsubscribing does not stop. */
 let charge: Gate;

@@ -6,7 +6,7 @@ import { ResolveField, ResolveReference, Resolver } from '@nestjs/graphql';
 import { Cron } from '@nestjs/schedule';
 import { EMPTY, type Observable } from 'rxjs';
 import { LockInterceptor, LockUsageError, UseLock } from 'nestjs-locked';
-import { boot, wrapMethod } from './support.js';
+import { boot, wrapMethod } from '../../support/nest/application.js';
 
 class Scheduled {
   @Cron('0 0 1 1 *')

@@ -7,7 +7,7 @@ import { SubscribeMessage, WebSocketGateway } from '@nestjs/websockets';
 import { io } from 'socket.io-client';
 import { WebSocket } from 'ws';
 import { LockError, Locked, LockLostError, LockService, UseLock } from 'nestjs-locked';
-import { serve } from './support.js';
+import { serve } from '../../support/nest/application.js';
 
 @Injectable()
 class Orders {

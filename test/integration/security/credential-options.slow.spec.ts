@@ -4,12 +4,12 @@ import { redis, redisQuorum } from '../../../lib/backends/redis/index.js';
 import { sqlite, typeorm } from '../../../lib/backends/typeorm/index.js';
 import { isLockError } from '../../../lib/core/contract/errors.js';
 import type { LockBackend } from '../../../lib/core/index.js';
-import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
-import { exerciseBackend, listLeaks, type Attempt } from './exercise-backend.js';
-import { SECRETS, findLeaks } from './canary.js';
-import { LogRecorder } from './log.recorder.js';
-import { sqliteDriver } from '../../support/clients/sqlite-engines.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
+import { sqliteDriver } from '../../support/clients/sqlite-engines.js';
+import { freePorts } from '../../support/free-ports.js';
+import { SECRETS, findLeaks } from '../../support/security/canary.js';
+import { exerciseBackend, listLeaks, type Attempt } from '../../support/security/exercise-backend.js';
+import { LogRecorder } from '../../support/security/log.recorder.js';
 
 allowWarnings(/^NESTJS_LOCKED_REDIS .* are the same server/);
 

@@ -1,12 +1,16 @@
 import { loadBackend } from '../../../lib/backends/backend.loader.js';
 import { type Lease, Locker, LockKeyError, type LockBackend } from '../../../lib/core/index.js';
-import { pollUntil } from '../../support/timing/poll-until.js';
-import { ensureConnected } from '../../support/clients/ensure-connected.js';
-import { failure } from '../../unit/core/support/fixture.js';
-import { createKeyFamilies, countPairs, INVALID_KEYS } from './hostile-keys.js';
-import { type DedicatedBackend, DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from './dedicated-backends.js';
-import { timeoutForRounds, rounds } from '../../support/rounds.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
+import { ensureConnected } from '../../support/clients/ensure-connected.js';
+import { failure } from '../../support/core/fixture.js';
+import { timeoutForRounds, rounds } from '../../support/rounds.js';
+import {
+  type DedicatedBackend,
+  DEDICATED_BACKEND_NAMES,
+  DEDICATED_BACKENDS,
+} from '../../support/security/dedicated-backends.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
+import { createKeyFamilies, countPairs, INVALID_KEYS } from './hostile-keys.js';
 
 allowWarnings(/^NESTJS_LOCKED_KEY .* a value is probably missing/);
 

@@ -3,8 +3,8 @@ import request from 'supertest';
 import { Locked, LockService } from 'nestjs-locked';
 import { memory } from '../../../lib/backends/memory/index.js';
 import { type Lease, Locker, LockQuotaError } from '../../../lib/core/index.js';
-import { failure } from '../../unit/core/support/fixture.js';
-import { serve } from '../nest/support.js';
+import { failure } from '../../support/core/fixture.js';
+import { serve } from '../../support/nest/application.js';
 
 /** The default quotas. */
 const MAX_HELD = 10_000;

@@ -13,7 +13,7 @@ const TUTORIALS = Array.from({ length: 9 }, (_, i) => `T${i + 1}`);
 const MUTANTS = readMutants();
 
 /** The titles of the rules for backends and for database clients are defined in these folders, not in a spec. */
-const SUITES = ['lib/testing/conformance', 'test/integration/fencing/clients/rules'];
+const SUITES = ['lib/testing/conformance', 'test/support/fencing/rules'];
 const RULES = SUITES.flatMap((suite) => readdirSync(suite).map((file) => readFileSync(`${suite}/${file}`, 'utf8')));
 
 describe('the catalogue of mutants', () => {

@@ -4,7 +4,7 @@ import type { Type } from '@nestjs/common';
 import { fenceEntity } from 'nestjs-locked/typeorm';
 import { memory } from 'nestjs-locked';
 import { DataSource } from 'typeorm';
-import { boot } from '../../integration/nest/support.js';
+import { boot } from '../../support/nest/application.js';
 import { type SqlServer, startSqlServer } from '../../support/servers/sql-server.js';
 import { ExampleProject } from './example-project.js';
 

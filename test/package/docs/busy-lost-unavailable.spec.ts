@@ -1,8 +1,8 @@
 // Runs the first example of the guide to busy, lost and unavailable locks.
 import type { Type } from '@nestjs/common';
 import { LockService } from 'nestjs-locked';
-import { serve } from '../../integration/nest/support.js';
 import { readCodeBlocks } from '../../support/manual.js';
+import { serve } from '../../support/nest/application.js';
 import { importCode, replacePassage } from './import-example.js';
 
 const [controller = ''] = await readCodeBlocks('docs/guides/busy-lost-unavailable.md', 'Busy, lost and unavailable');

@@ -3,9 +3,9 @@ import { jest } from '@jest/globals';
 import type { INestApplicationContext, Type } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { SchedulerRegistry } from '@nestjs/schedule';
-import { until } from '../../integration/nest/support.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
 import { readCodeBlocks } from '../../support/manual.js';
+import { until } from '../../support/nest/application.js';
 import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { importCode, replacePassage } from './import-example.js';
 

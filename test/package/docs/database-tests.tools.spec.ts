@@ -3,8 +3,8 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { jest } from '@jest/globals';
 import * as typeorm from 'typeorm';
-import { installClient } from '../../integration/fencing/clients/bank.fixture.js';
-import { requireTool } from '../../integration/fencing/clients/typeorm/typeorm-0.3.fixture.js';
+import { installClient } from '../../support/fencing/bank.fixture.js';
+import { requireTool } from '../../support/fencing/typeorm-0.3.fixture.js';
 import { type SqlServer, startPostgres } from '../../support/servers/sql-server.js';
 import { DATABASE_TESTS_PAGE, readPages } from './snippet.js';
 

@@ -13,11 +13,11 @@ import { GrpcMethod, type GrpcOptions, GrpcStreamCall, Transport } from '@nestjs
 import { Test } from '@nestjs/testing';
 import { Locked, LockModule, LockService, memory, UseLock } from 'nestjs-locked';
 import { getLocker } from '../../../lib/nest/service/lock.service.js';
-import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
-import { nextRefusal } from '../../integration/nest/refusal.js';
-import { until } from '../../integration/nest/support.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
+import { freePorts } from '../../support/free-ports.js';
 import { readCodeBlocks } from '../../support/manual.js';
+import { until } from '../../support/nest/application.js';
+import { nextRefusal } from '../../support/nest/refusal.js';
 import { importCode } from './import-example.js';
 
 interface Row {

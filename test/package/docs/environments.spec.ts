@@ -18,8 +18,8 @@ import {
 import { type Lease, LockService } from 'nestjs-locked';
 import { lastValueFrom } from 'rxjs';
 import ts from 'typescript';
-import { until } from '../../integration/nest/support.js';
 import { readCodeBlocks } from '../../support/manual.js';
+import { until } from '../../support/nest/application.js';
 import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { importCode, replacePassage } from './import-example.js';
 

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
-import { findDeadLinks } from './links.js';
+import { findDeadLinks } from '../../support/package/links.js';
 
 const pageNames = [
   'README.md',

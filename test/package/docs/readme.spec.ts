@@ -7,10 +7,10 @@ import { type ClientProxy, ClientProxyFactory, Transport } from '@nestjs/microse
 import { ScheduleModule } from '@nestjs/schedule';
 import { LockService } from 'nestjs-locked';
 import { lastValueFrom } from 'rxjs';
-import { Gate } from '../../integration/nest/gate.js';
-import { callWhileHeldAndFree, until } from '../../integration/nest/support.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
+import { Gate } from '../../support/gate.js';
 import { readCodeBlocks } from '../../support/manual.js';
+import { callWhileHeldAndFree, until } from '../../support/nest/application.js';
 import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { APPLICATION_CODE, setTimeout, settleUntil, shipOrder } from './application-code.js';
 import { importExample } from './import-example.js';

@@ -1,10 +1,10 @@
 // Compiles and runs each release's program with the current package, and checks that no export is missing.
+import { pack } from '../../support/package/packed.js';
+import { Project } from '../../support/package/project.js';
+import { RELEASES, getTarballPath } from '../../support/package/releases.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
-import { pack } from '../packed.js';
 import { type Export, listExports } from './exports.js';
 import { expectProgramsToCompile, expectProgramToPass } from './program.js';
-import { Project } from './project.js';
-import { RELEASES, getTarballPath } from './releases.js';
 
 const format = ({ subpath, kind, name }: Export): string => `${subpath}: ${kind} ${name}`;
 

@@ -1,5 +1,5 @@
 import ts from 'typescript';
-import type { Project } from './project.js';
+import type { Project } from '../../support/package/project.js';
 
 export interface Export {
   readonly subpath: string;

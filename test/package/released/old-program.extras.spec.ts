@@ -1,11 +1,11 @@
 // Checks the fixtures themselves. api.spec.ts runs the same programs with the current package.
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { Project } from '../../support/package/project.js';
+import { getProgramFolder, type Release, RELEASES, getTarballPath } from '../../support/package/releases.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
 import { listExports } from './exports.js';
 import { expectProgramsToCompile, expectProgramToPass } from './program.js';
-import { Project } from './project.js';
-import { getProgramFolder, type Release, RELEASES, getTarballPath } from './releases.js';
 
 let postgres: Server;
 beforeAll(async () => void (postgres = await startServer('postgres')), 120_000);

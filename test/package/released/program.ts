@@ -1,9 +1,9 @@
 import { cp, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import type { Project } from '../../support/package/project.js';
+import { getProgramFolder, type Release } from '../../support/package/releases.js';
 import { runNode } from '../../support/processes/run-node.js';
-import type { Project } from './project.js';
-import { getProgramFolder, type Release } from './releases.js';
 
 const TSC = [
   resolve('node_modules/typescript/bin/tsc'),

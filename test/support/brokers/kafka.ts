@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
-import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
+import { freePorts } from '../free-ports.js';
 import { PROGRAMS } from '../servers/debian-programs.mjs';
 import { download } from '../servers/downloads.mjs';
 import { JAVA_OPTIONS } from '../servers/java-options.js';

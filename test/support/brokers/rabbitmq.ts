@@ -1,5 +1,5 @@
 import { delimiter, join } from 'node:path';
-import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
+import { freePorts } from '../free-ports.js';
 import { PROGRAMS } from '../servers/debian-programs.mjs';
 import { download, getDownloadFolder } from '../servers/downloads.mjs';
 import { findRabbitMqServer } from '../servers/installations.mjs';

@@ -8,7 +8,7 @@ import {
   DEDICATED_BACKEND_NAMES,
   DEDICATED_BACKENDS,
   type DedicatedBackendName,
-} from '../../integration/security/dedicated-backends.js';
+} from '../security/dedicated-backends.js';
 
 const MAX_LATENCY_MS = 5;
 

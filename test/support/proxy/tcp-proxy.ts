@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
-import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
+import { freePorts } from '../free-ports.js';
+import { blackhole } from './blackhole.toxic.js';
 import { type DirectedToxic, ProxyConnection } from './connection.js';
 import type { Filter } from './filter.js';
-import { blackhole } from './blackhole.toxic.js';
 import { type LostRepliesOptions, lostReplies } from './lost-reply.toxic.js';
 import type { Direction, Toxic } from './toxic.js';
 

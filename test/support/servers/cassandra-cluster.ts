@@ -1,6 +1,6 @@
 import driver from 'cassandra-driver';
-import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
 import { createKeyspace, withCassandra } from '../clients/with-cassandra.js';
+import { freePorts } from '../free-ports.js';
 import { pollUntil } from '../timing/poll-until.js';
 import { downloadJars, KEYSPACE } from './cassandra-definition.js';
 import { CassandraServer } from './cassandra-server.js';

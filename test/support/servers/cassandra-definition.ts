@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
+import { freePorts } from '../free-ports.js';
 import { PROGRAMS } from './debian-programs.mjs';
 import { download, getDownloadFolder, isDownloaded } from './downloads.mjs';
 import { JAVA_OPTIONS } from './java-options.js';

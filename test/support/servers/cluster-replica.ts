@@ -1,4 +1,4 @@
-import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
+import { freePorts } from '../free-ports.js';
 import { pollUntil } from '../timing/poll-until.js';
 import type { RedisCluster } from './redis-cluster.js';
 import { ADMIN, type RedisServer, startRedis } from './redis-server.js';

@@ -1,4 +1,4 @@
-import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
+import { freePorts } from '../free-ports.js';
 import { PROGRAMS } from './debian-programs.mjs';
 import { findOrInstall } from './programs.js';
 import type { ProgramDefinition } from './server-definition.js';

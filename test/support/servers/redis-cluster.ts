@@ -1,4 +1,4 @@
-import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
+import { freePorts } from '../free-ports.js';
 import { pollUntil } from '../timing/poll-until.js';
 import { moveSlot, type HalfMigratedSlot } from './move-slot.js';
 import { ADMIN, LOCKER, type RedisConfig, startRedis, type RedisServer } from './redis-server.js';

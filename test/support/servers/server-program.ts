@@ -1,7 +1,7 @@
 import { chown, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
+import { freePorts } from '../free-ports.js';
 import { SERVER_DATA } from './in-memory.js';
 import { runProgram, runToEnd, type Account, type RunningProgram } from './running-program.js';
 import type { ProgramDefinition } from './server-definition.js';

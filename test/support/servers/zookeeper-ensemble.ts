@@ -1,8 +1,8 @@
-import { freePorts } from '../../../sample-app/demos/flash-sale/free-ports.js';
+import { freePorts } from '../free-ports.js';
+import { TcpProxy } from '../proxy/tcp-proxy.js';
+import { latency } from '../proxy/toxics.js';
 import { pollUntil } from '../timing/poll-until.js';
 import { startTogether, stopAll } from './start-together.js';
-import { latency } from '../proxy/toxics.js';
-import { TcpProxy } from '../proxy/tcp-proxy.js';
 import { ZookeeperServer } from './zookeeper-server.js';
 
 const MEMBERS = [1, 2, 3] as const;

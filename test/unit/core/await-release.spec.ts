@@ -1,7 +1,7 @@
 import { lockChannels } from '../../../lib/core/index.js';
+import { delayReply } from '../../support/core/faulty-backend.js';
+import { failure, LEASE, NO_LEAKS, Fixture, watch } from '../../support/core/fixture.js';
 import { subscribeTo } from '../../support/subscribe-to.js';
-import { delayReply } from './support/faulty-backend.js';
-import { failure, LEASE, NO_LEAKS, Fixture, watch } from './support/fixture.js';
 
 describe('awaitRelease: false', () => {
   let fixture: Fixture;

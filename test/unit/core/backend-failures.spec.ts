@@ -1,7 +1,7 @@
-import { blackhole, delayReply, fails, never, type Operation } from './support/faulty-backend.js';
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import { isBusy, LockBackendError, Locker, type ReleaseRequest } from '../../../lib/core/index.js';
-import { LEASE, Fixture, watch } from './support/fixture.js';
+import { blackhole, delayReply, fails, never, type Operation } from '../../support/core/faulty-backend.js';
+import { LEASE, Fixture, watch } from '../../support/core/fixture.js';
 
 describe('waiting while the backend fails', () => {
   let fixture: Fixture;

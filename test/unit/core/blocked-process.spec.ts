@@ -1,7 +1,7 @@
 import { LockBackendError, type LockOptions } from '../../../lib/core/index.js';
-import { FakeCache } from './support/fake-cache.js';
-import { blackhole, delayReply, fails, type Fault, pause } from './support/faulty-backend.js';
-import { Fixture, NO_LEAKS, watch } from './support/fixture.js';
+import { FakeCache } from '../../support/core/fake-cache.js';
+import { blackhole, delayReply, fails, type Fault, pause } from '../../support/core/faulty-backend.js';
+import { Fixture, NO_LEAKS, watch } from '../../support/core/fixture.js';
 
 const DRIVER_ERROR = new LockBackendError('The driver has timed out.', { outcome: 'unknown', transient: true });
 

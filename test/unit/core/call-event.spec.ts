@@ -1,8 +1,8 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { type CallEvent, lockChannels } from '../../../lib/core/index.js';
+import { FakeCache } from '../../support/core/fake-cache.js';
+import { failure, Fixture } from '../../support/core/fixture.js';
 import { subscribeTo } from '../../support/subscribe-to.js';
-import { FakeCache } from './support/fake-cache.js';
-import { failure, Fixture } from './support/fixture.js';
 
 describe('the call event', () => {
   let fixture: Fixture;

@@ -6,8 +6,8 @@ import type { Claim } from '../../../lib/core/recipes/claims/claim.js';
 import { parseFencingToken } from '../../../lib/fencing/index.js';
 import { MarkLocks } from '../../../lib/nest/nestjs-locks/mark-locks.js';
 import { FakeClock, provideFakeLocks } from '../../../lib/testing/index.js';
-import { delayReply, delayRequest, type Fault, type Operation } from './support/faulty-backend.js';
-import { Fixture, watch } from './support/fixture.js';
+import { delayReply, delayRequest, type Fault, type Operation } from '../../support/core/faulty-backend.js';
+import { Fixture, watch } from '../../support/core/fixture.js';
 
 // test/faults/claims has the rules that every backend must follow.
 

@@ -3,9 +3,9 @@ import { setImmediate, setTimeout as pause } from 'node:timers/promises';
 import { jest } from '@jest/globals';
 import { type Clock, Locker, systemClock } from '../../../lib/core/index.js';
 import { startWatchdog } from '../../../lib/core/time/watchdog.js';
+import { FaultyBackend } from '../../support/core/faulty-backend.js';
+import { gate, listenForWarnings, Fixture } from '../../support/core/fixture.js';
 import { blockEventLoop } from '../../support/timing/block-event-loop.js';
-import { FaultyBackend } from './support/faulty-backend.js';
-import { gate, listenForWarnings, Fixture } from './support/fixture.js';
 
 const countTimers = (): number => process.getActiveResourcesInfo().filter((name) => name === 'Timeout').length;
 

@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import { type Lease, Locker, LockLostError, type UsingOptions } from '../../../lib/core/index.js';
 import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
-import { delayReply, blackhole, fails, FaultyBackend } from './support/faulty-backend.js';
-import { LEASE, Fixture, watch } from './support/fixture.js';
+import { delayReply, blackhole, fails, FaultyBackend } from '../../support/core/faulty-backend.js';
+import { LEASE, Fixture, watch } from '../../support/core/fixture.js';
 
 const HOUR = 3_600_000;
 

@@ -1,6 +1,6 @@
 import { LockBackendError, LockShutdownError } from '../../../lib/core/index.js';
-import { delayRequest, blackhole, fails } from './support/faulty-backend.js';
-import { failure, gate, listenForWarnings, NO_LEAKS, Fixture, watch } from './support/fixture.js';
+import { delayRequest, blackhole, fails } from '../../support/core/faulty-backend.js';
+import { failure, gate, listenForWarnings, NO_LEAKS, Fixture, watch } from '../../support/core/fixture.js';
 
 describe('shutdown', () => {
   let fixture: Fixture;

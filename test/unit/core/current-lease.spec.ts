@@ -1,6 +1,6 @@
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import { currentLease, currentLeases, findCurrentLease, Locker } from '../../../lib/core/index.js';
-import { failure, LEASE, Fixture } from './support/fixture.js';
+import { failure, LEASE, Fixture } from '../../support/core/fixture.js';
 
 describe('currentLease', () => {
   let fixture: Fixture;

@@ -1,6 +1,6 @@
-import { FaultyBackend } from './support/faulty-backend.js';
 import { Locker } from '../../../lib/core/index.js';
-import { Fixture } from './support/fixture.js';
+import { FaultyBackend } from '../../support/core/faulty-backend.js';
+import { Fixture } from '../../support/core/fixture.js';
 
 describe('two processes that contend for one key', () => {
   /** Runs `workers` loops that acquire the key again as soon as they release it, until the monotonic time `until`. */

@@ -3,7 +3,7 @@ import { jest } from '@jest/globals';
 import { memory } from '../../../lib/backends/memory/index.js';
 import { Locker, systemClock } from '../../../lib/core/index.js';
 import { TimerQueue } from '../../../lib/core/time/timer-queue.js';
-import { watch } from './support/fixture.js';
+import { watch } from '../../support/core/fixture.js';
 
 afterEach(() => {
   jest.useRealTimers();

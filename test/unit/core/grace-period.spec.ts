@@ -1,7 +1,7 @@
 import type { CallOptions } from '../../../lib/core/index.js';
 import { runAsSeparateCaller } from '../../../lib/core/lease/current-lease.js';
-import { delayReply } from './support/faulty-backend.js';
-import { Fixture, gate, NO_LEAKS, watch } from './support/fixture.js';
+import { delayReply } from '../../support/core/faulty-backend.js';
+import { Fixture, gate, NO_LEAKS, watch } from '../../support/core/fixture.js';
 
 describe('the grace period after `wait`', () => {
   describe.each<[string, CallOptions]>([

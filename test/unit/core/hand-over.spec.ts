@@ -1,6 +1,6 @@
 import type { CallOptions, Lease } from '../../../lib/core/index.js';
-import { delayRequest, blackhole } from './support/faulty-backend.js';
-import { gate, LEASE, NO_LEAKS, Fixture, watch } from './support/fixture.js';
+import { delayRequest, blackhole } from '../../support/core/faulty-backend.js';
+import { gate, LEASE, NO_LEAKS, Fixture, watch } from '../../support/core/fixture.js';
 
 describe('local handover', () => {
   let fixture: Fixture;

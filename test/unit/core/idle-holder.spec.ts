@@ -1,6 +1,6 @@
 import { jest } from '@jest/globals';
-import { blackhole } from './support/faulty-backend.js';
-import { Fixture, watch } from './support/fixture.js';
+import { blackhole } from '../../support/core/faulty-backend.js';
+import { Fixture, watch } from '../../support/core/fixture.js';
 
 describe('a Locker that only holds a lock', () => {
   let fixture: Fixture;

@@ -2,8 +2,8 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { every } from '../../../lib/core/index.js';
 import { getProbe } from '../../../lib/core/locker-probe.js';
 import { parseJobRecord } from '../../../lib/core/recipes/once/job-record.js';
-import { blackhole, delayRequest, type Fault, never, replyLost } from './support/faulty-backend.js';
-import { Fixture, gate, watch } from './support/fixture.js';
+import { blackhole, delayRequest, type Fault, never, replyLost } from '../../support/core/faulty-backend.js';
+import { Fixture, gate, watch } from '../../support/core/fixture.js';
 
 const hourly = every(3_600_000);
 const DRAIN_MS = 1_000;

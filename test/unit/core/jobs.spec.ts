@@ -12,9 +12,9 @@ import {
   LockUsageError,
   type TickEvent,
 } from '../../../lib/core/index.js';
+import { delayReply, fails, FaultyBackend, replyLost } from '../../support/core/faulty-backend.js';
+import { failure, gate, Fixture, watch } from '../../support/core/fixture.js';
 import { subscribeTo } from '../../support/subscribe-to.js';
-import { delayReply, fails, FaultyBackend, replyLost } from './support/faulty-backend.js';
-import { failure, gate, Fixture, watch } from './support/fixture.js';
 
 const MINUTE = 60_000;
 const minutely = every(MINUTE);

@@ -1,5 +1,5 @@
 import { type Hold, type LockBackend, Locker } from '../../../lib/core/index.js';
-import { failure } from './support/fixture.js';
+import { failure } from '../../support/core/fixture.js';
 
 /** A backend whose first `lateGrants` grants arrive with only a tenth of the lease left. */
 class SlowBackend implements LockBackend {

@@ -1,9 +1,9 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { lockChannels, Locker } from '../../../lib/core/index.js';
+import { delayReply, blackhole, fails } from '../../support/core/faulty-backend.js';
+import { failure, NO_LEAKS, Fixture, watch } from '../../support/core/fixture.js';
 import { subscribeTo } from '../../support/subscribe-to.js';
-import { delayReply, blackhole, fails } from './support/faulty-backend.js';
 import { SessionBackend } from './support/session-backend.js';
-import { failure, NO_LEAKS, Fixture, watch } from './support/fixture.js';
 
 describe('late replies and races', () => {
   let fixture: Fixture;

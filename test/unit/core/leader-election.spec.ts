@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { jest } from '@jest/globals';
 import type { Lease } from '../../../lib/core/index.js';
 import { lockChannels, LockOptionsError, LockShutdownError, LockUsageError } from '../../../lib/core/index.js';
+import { fails } from '../../support/core/faulty-backend.js';
+import { failure, Fixture, watch } from '../../support/core/fixture.js';
 import { subscribeTo } from '../../support/subscribe-to.js';
-import { fails } from './support/faulty-backend.js';
-import { failure, Fixture, watch } from './support/fixture.js';
 
 /** A leader callback that runs until its signal aborts. */
 async function leadUntilAborted({ signal }: Lease): Promise<void> {

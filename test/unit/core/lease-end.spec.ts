@@ -1,6 +1,6 @@
 import { isLockError, LockLostError } from '../../../lib/core/index.js';
-import { delayReply, delayRequest, blackhole, fails, pause, replyLost } from './support/faulty-backend.js';
-import { failure, gate, LEASE, Fixture, watch } from './support/fixture.js';
+import { delayReply, delayRequest, blackhole, fails, pause, replyLost } from '../../support/core/faulty-backend.js';
+import { failure, gate, LEASE, Fixture, watch } from '../../support/core/fixture.js';
 
 describe('lease expiry, loss and release', () => {
   let fixture: Fixture;

@@ -1,6 +1,6 @@
 import { type CallOptions, detached, type Locker, LockUsageError } from '../../../lib/core/index.js';
-import { failure, NO_LEAKS, Fixture, watch } from './support/fixture.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
+import { failure, NO_LEAKS, Fixture, watch } from '../../support/core/fixture.js';
 
 allowWarnings(/^NESTJS_LOCKED_REENTRANCY .* does not seem to wait/);
 

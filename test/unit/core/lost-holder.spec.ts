@@ -3,8 +3,8 @@ import { jest } from '@jest/globals';
 import { detached, every, type Lease, StaleTokenError, type UsingOptions } from '../../../lib/core/index.js';
 import { runAsSeparateCaller } from '../../../lib/core/lease/current-lease.js';
 import { rejectStaleToken } from '../../../lib/fencing/check/stale-token.js';
-import { FakeCache } from './support/fake-cache.js';
-import { failure, Fixture, gate, LEASE, NO_LEAKS, watch } from './support/fixture.js';
+import { FakeCache } from '../../support/core/fake-cache.js';
+import { failure, Fixture, gate, LEASE, NO_LEAKS, watch } from '../../support/core/fixture.js';
 
 const LOST = { code: 'LOCK_LOST', key: 'k', completed: false };
 

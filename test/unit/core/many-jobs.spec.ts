@@ -2,8 +2,8 @@ import { getEventListeners } from 'node:events';
 import { jest } from '@jest/globals';
 import { every, type Job } from '../../../lib/core/index.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
-import { fails, type Fault, pause } from './support/faulty-backend.js';
-import { Fixture, gate, watch } from './support/fixture.js';
+import { fails, type Fault, pause } from '../../support/core/faulty-backend.js';
+import { Fixture, gate, watch } from '../../support/core/fixture.js';
 
 const HOUR = 3_600_000;
 const hourly = every(HOUR);

@@ -1,6 +1,6 @@
 import type { Locker } from '../../../lib/core/index.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
-import { Fixture } from './support/fixture.js';
+import { Fixture } from '../../support/core/fixture.js';
 
 describe('a manual key that was built from a missing value', () => {
   const warnings = captureWarnings();

@@ -1,6 +1,6 @@
 import { LockBusyError, LockTimeoutError } from '../../../lib/core/index.js';
-import { fails } from './support/faulty-backend.js';
-import { failure, Fixture, watch } from './support/fixture.js';
+import { fails } from '../../support/core/faulty-backend.js';
+import { failure, Fixture, watch } from '../../support/core/fixture.js';
 
 describe('onBusy', () => {
   let fixture: Fixture;

@@ -1,6 +1,6 @@
 import { type Lease, LockOptionsError, LockUsageError } from '../../../lib/core/index.js';
-import { delayReply, fails } from './support/faulty-backend.js';
-import { failure, gate, Fixture, watch } from './support/fixture.js';
+import { delayReply, fails } from '../../support/core/faulty-backend.js';
+import { failure, gate, Fixture, watch } from '../../support/core/fixture.js';
 
 const MINUTE = 60_000;
 

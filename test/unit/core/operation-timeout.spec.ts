@@ -1,7 +1,7 @@
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import { LockBackendError, Locker } from '../../../lib/core/index.js';
-import { blackhole, delayReply, delayRequest, fails } from './support/faulty-backend.js';
-import { Fixture, LEASE, watch } from './support/fixture.js';
+import { blackhole, delayReply, delayRequest, fails } from '../../support/core/faulty-backend.js';
+import { Fixture, LEASE, watch } from '../../support/core/fixture.js';
 
 describe('operationTimeout, on a custom backend without its own timeouts', () => {
   let fixture: Fixture;

@@ -3,7 +3,7 @@ import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import { isLockError, Locker, LockOptionsError, parseDuration, type UsingOptions } from '../../../lib/core/index.js';
 import { prepareJob, prepareLead, prepareOnce } from '../../../lib/core/recipes/recipe-options.js';
 import { prepareRefresh } from '../../../lib/core/recipes/refresh/refresh.options.js';
-import { failure } from './support/fixture.js';
+import { failure } from '../../support/core/fixture.js';
 import { propertyRuns } from '../../support/rounds.js';
 
 const locker = new Locker(new MemoryBackend());

@@ -1,7 +1,7 @@
 import { Locker } from '../../../lib/core/index.js';
-import { delayReply, type Fault, fails, FaultyBackend, never, pause } from './support/faulty-backend.js';
-import { Fixture, watch } from './support/fixture.js';
-import { QueueingBackend } from './support/queueing-backend.js';
+import { delayReply, type Fault, fails, FaultyBackend, never, pause } from '../../support/core/faulty-backend.js';
+import { Fixture, watch } from '../../support/core/fixture.js';
+import { QueueingBackend } from '../../support/core/queueing-backend.js';
 
 const FALLBACKS = { onBusy: () => 'busy', onUnavailable: () => 'unavailable' };
 

@@ -1,7 +1,7 @@
 import { LockBackendError, Locker, type UsingOptions } from '../../../lib/core/index.js';
-import { blackhole, delayReply, type Fault, fails, never, pause } from './support/faulty-backend.js';
-import { Fixture, watch } from './support/fixture.js';
-import { QueueingBackend } from './support/queueing-backend.js';
+import { blackhole, delayReply, type Fault, fails, never, pause } from '../../support/core/faulty-backend.js';
+import { Fixture, watch } from '../../support/core/fixture.js';
+import { QueueingBackend } from '../../support/core/queueing-backend.js';
 
 describe('the end of a wait while a request has no reply', () => {
   let fixture: Fixture;

@@ -1,7 +1,7 @@
 import type { AcquireRequest, Hold } from '../../../lib/core/contract/backend.js';
 import { Locker } from '../../../lib/core/index.js';
-import { delayReply, blackhole, fails, FaultyBackend } from './support/faulty-backend.js';
-import { LEASE, Fixture, watch } from './support/fixture.js';
+import { delayReply, blackhole, fails, FaultyBackend } from '../../support/core/faulty-backend.js';
+import { LEASE, Fixture, watch } from '../../support/core/fixture.js';
 
 const PROVISIONAL_MS = 1_000;
 

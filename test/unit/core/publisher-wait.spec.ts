@@ -1,6 +1,6 @@
 import { runAsSeparateCaller } from '../../../lib/core/lease/current-lease.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
-import { Fixture } from './support/fixture.js';
+import { Fixture } from '../../support/core/fixture.js';
 
 describe("listeners that join their publishers' leases through using()", () => {
   const warnings = captureWarnings();

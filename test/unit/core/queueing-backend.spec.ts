@@ -1,7 +1,7 @@
 import { LockBackendError, Locker } from '../../../lib/core/index.js';
-import { appliedButFails, delayRequest, blackhole, fails, replyLost } from './support/faulty-backend.js';
-import { QueueingBackend } from './support/queueing-backend.js';
-import { NO_LEAKS, Fixture, watch } from './support/fixture.js';
+import { appliedButFails, delayRequest, blackhole, fails, replyLost } from '../../support/core/faulty-backend.js';
+import { NO_LEAKS, Fixture, watch } from '../../support/core/fixture.js';
+import { QueueingBackend } from '../../support/core/queueing-backend.js';
 
 describe('a backend with its own queue', () => {
   let fixture: Fixture;

@@ -1,5 +1,5 @@
 import { LockQuotaError } from '../../../lib/core/index.js';
-import { failure, NO_LEAKS, Fixture } from './support/fixture.js';
+import { failure, NO_LEAKS, Fixture } from '../../support/core/fixture.js';
 
 describe('quota', () => {
   test('F62: limits the number of held keys', async () => {

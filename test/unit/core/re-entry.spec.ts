@@ -1,6 +1,6 @@
 import { detached, findCurrentLease, type Lease, LockUsageError } from '../../../lib/core/index.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
-import { failure, gate, LEASE, NO_LEAKS, Fixture } from './support/fixture.js';
+import { failure, gate, LEASE, NO_LEAKS, Fixture } from '../../support/core/fixture.js';
 
 describe('reentrancy', () => {
   // These tests start reentrant calls without awaiting them.

@@ -1,6 +1,6 @@
 import { type Lease } from '../../../lib/core/index.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
-import { failure, gate, LEASE, NO_LEAKS, Fixture, watch } from './support/fixture.js';
+import { failure, gate, LEASE, NO_LEAKS, Fixture, watch } from '../../support/core/fixture.js';
 
 describe('concurrent reentrant calls on one lease', () => {
   // These tests start reentrant calls without awaiting them.

@@ -1,6 +1,6 @@
 import { detached, LockOptionsError, LockTimeoutError, type UsingOptions } from '../../../lib/core/index.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
-import { failure, Fixture, NO_LEAKS, watch } from './support/fixture.js';
+import { failure, Fixture, NO_LEAKS, watch } from '../../support/core/fixture.js';
 
 describe('the option `reentrant`', () => {
   it.each([

@@ -1,9 +1,9 @@
 import { Locker } from '../../../lib/core/index.js';
 import type { Clock } from '../../../lib/core/time/clock.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
-import { FakeCache } from './support/fake-cache.js';
-import { FaultyBackend, pause } from './support/faulty-backend.js';
-import { Fixture, gate, LEASE, watch } from './support/fixture.js';
+import { FakeCache } from '../../support/core/fake-cache.js';
+import { FaultyBackend, pause } from '../../support/core/faulty-backend.js';
+import { Fixture, gate, LEASE, watch } from '../../support/core/fixture.js';
 
 const warnings = captureWarnings();
 const TIMES = { fresh: '5m', wait: '1m' } as const;

@@ -5,11 +5,11 @@ import {
   LockUsageError,
   type RefreshOptions,
 } from '../../../lib/core/index.js';
-import { subscribeTo } from '../../support/subscribe-to.js';
-import { FakeCache } from './support/fake-cache.js';
-import { blackhole, fails, FaultyBackend, never, pause } from './support/faulty-backend.js';
-import { failure, gate, listenForWarnings, Fixture, watch } from './support/fixture.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
+import { FakeCache } from '../../support/core/fake-cache.js';
+import { blackhole, fails, FaultyBackend, never, pause } from '../../support/core/faulty-backend.js';
+import { failure, gate, listenForWarnings, Fixture, watch } from '../../support/core/fixture.js';
+import { subscribeTo } from '../../support/subscribe-to.js';
 
 allowWarnings(/^NESTJS_LOCKED_CACHE Another process just loaded/);
 

@@ -1,7 +1,7 @@
 import { renewTimeoutMs } from '../../../lib/core/contract/deadline.js';
 import { LockBackendError } from '../../../lib/core/index.js';
-import { delayReply, appliedButFails, blackhole, type Fault, fails } from './support/faulty-backend.js';
-import { LEASE, listenForWarnings, NO_LEAKS, Fixture } from './support/fixture.js';
+import { delayReply, appliedButFails, blackhole, type Fault, fails } from '../../support/core/faulty-backend.js';
+import { LEASE, listenForWarnings, NO_LEAKS, Fixture } from '../../support/core/fixture.js';
 
 /** The longest renewal interval: a third of the lease, plus 10 % jitter, rounded up to the next timer grid point. */
 const LATEST_RENEWAL_MS = (LEASE.ms / 3) * 1.1 + LEASE.ms / 250;

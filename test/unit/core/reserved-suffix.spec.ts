@@ -2,7 +2,7 @@ import 'reflect-metadata';
 import { jest } from '@jest/globals';
 import type * as Package from '../../../lib/index.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
-import { FakeCache } from './support/fake-cache.js';
+import { FakeCache } from '../../support/core/fake-cache.js';
 
 describe('a key that ends with a suffix of this package', () => {
   const warnings = captureWarnings();

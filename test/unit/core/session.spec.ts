@@ -1,9 +1,9 @@
 import { Locker, LockLostError } from '../../../lib/core/index.js';
-import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
-import { delayReply, blackhole, fails } from './support/faulty-backend.js';
 import { isReservedKey } from '../../../lib/core/operations/record-keys.js';
+import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
+import { delayReply, blackhole, fails } from '../../support/core/faulty-backend.js';
+import { failure } from '../../support/core/fixture.js';
 import { SessionBackend } from './support/session-backend.js';
-import { failure } from './support/fixture.js';
 
 describe('a backend with sessions', () => {
   let clock: FakeClock;

@@ -1,7 +1,7 @@
 import { lockChannels, LeaseSet, LockKeyError, LockUsageError } from '../../../lib/core/index.js';
-import { delayReply, blackhole, fails } from './support/faulty-backend.js';
+import { delayReply, blackhole, fails } from '../../support/core/faulty-backend.js';
+import { failure, LEASE, NO_LEAKS, Fixture, watch } from '../../support/core/fixture.js';
 import { subscribeTo } from '../../support/subscribe-to.js';
-import { failure, LEASE, NO_LEAKS, Fixture, watch } from './support/fixture.js';
 
 describe('locking several keys', () => {
   let fixture: Fixture;

@@ -1,7 +1,7 @@
 import { type Lease, lockChannels, Locker, LockOptionsError } from '../../../lib/core/index.js';
 import { toFencingTokens } from '../../../lib/fencing/check/to-fencing-tokens.js';
+import { failure, LEASE, NO_LEAKS, Fixture, watch } from '../../support/core/fixture.js';
 import { subscribeTo } from '../../support/subscribe-to.js';
-import { failure, LEASE, NO_LEAKS, Fixture, watch } from './support/fixture.js';
 
 const SHARED = { mode: 'shared' } as const;
 

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import type { Lease, LeaseSet } from '../../../lib/core/index.js';
-import { delayReply } from './support/faulty-backend.js';
-import { LEASE, Fixture, watch } from './support/fixture.js';
+import { delayReply } from '../../support/core/faulty-backend.js';
+import { LEASE, Fixture, watch } from '../../support/core/fixture.js';
 
 describe('other work blocks the event loop between a grant and the start of its work', () => {
   test.each([

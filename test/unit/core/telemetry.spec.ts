@@ -1,8 +1,8 @@
 import type { Channel } from 'node:diagnostics_channel';
-import { subscribeTo } from '../../support/subscribe-to.js';
 import { lockChannels, type LockEvents } from '../../../lib/core/index.js';
-import { blackhole, fails } from './support/faulty-backend.js';
-import { failure, gate, LEASE, Fixture } from './support/fixture.js';
+import { blackhole, fails } from '../../support/core/faulty-backend.js';
+import { failure, gate, LEASE, Fixture } from '../../support/core/fixture.js';
+import { subscribeTo } from '../../support/subscribe-to.js';
 
 type ChannelName = keyof LockEvents;
 const CHANNEL_NAMES = Object.keys(lockChannels) as ChannelName[];

@@ -1,7 +1,7 @@
 import { Locker, type LockerOptions } from '../../../lib/core/index.js';
-import { delayReply, FaultyBackend } from './support/faulty-backend.js';
-import { Fixture, NO_LEAKS, watch } from './support/fixture.js';
-import { QueueingBackend } from './support/queueing-backend.js';
+import { delayReply, FaultyBackend } from '../../support/core/faulty-backend.js';
+import { Fixture, NO_LEAKS, watch } from '../../support/core/fixture.js';
+import { QueueingBackend } from '../../support/core/queueing-backend.js';
 
 const PERMIT = { permits: 2 } as const;
 const SHARED = { mode: 'shared' } as const;

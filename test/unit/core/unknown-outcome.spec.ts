@@ -1,6 +1,13 @@
 import { LockBackendError } from '../../../lib/core/index.js';
-import { delayReply, appliedButFails, delayRequest, blackhole, fails, replyLost } from './support/faulty-backend.js';
-import { failure, LEASE, listenForWarnings, NO_LEAKS, Fixture, watch } from './support/fixture.js';
+import {
+  delayReply,
+  appliedButFails,
+  delayRequest,
+  blackhole,
+  fails,
+  replyLost,
+} from '../../support/core/faulty-backend.js';
+import { failure, LEASE, listenForWarnings, NO_LEAKS, Fixture, watch } from '../../support/core/fixture.js';
 
 const createConnectionError = (): LockBackendError =>
   new LockBackendError('connection lost', { outcome: 'unknown', transient: true });

@@ -1,6 +1,6 @@
 import { LockBackendError } from '../../../lib/core/index.js';
-import { appliedButFails, fails, pause } from './support/faulty-backend.js';
-import { Fixture, watch } from './support/fixture.js';
+import { appliedButFails, fails, pause } from '../../support/core/faulty-backend.js';
+import { Fixture, watch } from '../../support/core/fixture.js';
 
 const UNSENT = new LockBackendError('No connection.', { outcome: 'not-applied', transient: true });
 const REPLY_LOST = new LockBackendError('Reset.', { outcome: 'unknown', transient: true });

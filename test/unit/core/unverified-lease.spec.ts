@@ -1,7 +1,7 @@
 import { once } from 'node:events';
-import { delayReply } from './support/faulty-backend.js';
-import { gate, LEASE, Fixture, watch } from './support/fixture.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
+import { delayReply } from '../../support/core/faulty-backend.js';
+import { gate, LEASE, Fixture, watch } from '../../support/core/fixture.js';
 
 allowWarnings(/^NESTJS_LOCKED_REENTRANCY .* does not seem to wait/);
 

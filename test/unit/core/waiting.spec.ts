@@ -1,7 +1,7 @@
 import { getEventListeners } from 'node:events';
-import { delayRequest, delayReply, blackhole, FaultyBackend } from './support/faulty-backend.js';
 import { Locker } from '../../../lib/core/index.js';
-import { failure, gate, LEASE, listenForWarnings, NO_LEAKS, Fixture, watch } from './support/fixture.js';
+import { delayRequest, delayReply, blackhole, FaultyBackend } from '../../support/core/faulty-backend.js';
+import { failure, gate, LEASE, listenForWarnings, NO_LEAKS, Fixture, watch } from '../../support/core/fixture.js';
 
 describe('waiting', () => {
   let fixture: Fixture;

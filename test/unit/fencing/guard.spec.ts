@@ -1,8 +1,8 @@
 import type Database from 'better-sqlite3';
 import { LeaseSet, LockLostError, LockOptionsError, LockUsageError, StaleTokenError } from '../../../lib/core/index.js';
 import { type FenceExecutor, fenceTableDdl, type FencingToken, guard } from '../../../lib/fencing/index.js';
-import { createLocker } from '../../integration/fencing/leases.fixture.js';
 import { sqliteDriver } from '../../support/clients/sqlite-engines.js';
+import { createLocker } from '../../support/fencing/leases.fixture.js';
 
 const token = (storeKey: string, value: bigint, backend = 'redis'): FencingToken => ({
   storeKey,

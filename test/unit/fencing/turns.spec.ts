@@ -4,8 +4,8 @@ import { Locked, type LockError } from 'nestjs-locked';
 import { bindLocks } from 'nestjs-locked/testing';
 import { PendingWork } from '../../../lib/core/util/pending-work.js';
 import { UnitOfWork } from '../../../lib/fencing/transaction/scope/unit-of-work.js';
-import { Gate } from '../../integration/nest/gate.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
+import { Gate } from '../../support/gate.js';
 
 type Work = () => unknown;
 

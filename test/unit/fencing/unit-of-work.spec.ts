@@ -20,7 +20,6 @@ import { insideTransaction } from 'nestjs-locked/fencing';
 import { bindLocks, FakeLocks } from 'nestjs-locked/testing';
 import { runAsSeparateCaller } from '../../../lib/core/lease/current-lease.js';
 import { FakeTransactionRunner } from '../../../lib/testing/fakes/fake-transactions.js';
-import { Gate } from '../../integration/nest/gate.js';
 import {
   type Bank,
   caught,
@@ -29,6 +28,7 @@ import {
   defineBank,
   type Work,
 } from '../../support/fixtures/unit-of-work.fixture.js';
+import { Gate } from '../../support/gate.js';
 
 class Other {
   @Locked('a', { transaction: true, namespace: 'shop' })

@@ -1,7 +1,7 @@
 import { memory } from '../../../lib/backends/memory/index.js';
 import { detached, every, formatKey, Locker } from '../../../lib/core/index.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
-import { Fixture } from '../core/support/fixture.js';
+import { Fixture } from '../../support/core/fixture.js';
 
 type Lock = (locker: Locker, key: string) => unknown;
 

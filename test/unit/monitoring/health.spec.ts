@@ -6,8 +6,8 @@ import { LockModule, memory } from 'nestjs-locked';
 import { LockHealthIndicator } from 'nestjs-locked/terminus';
 import { setReadOnlyCheck } from '../../../lib/core/backend/read-only-check.js';
 import { every } from '../../../lib/core/recipes/once/schedule.js';
-import { blackhole, fails } from '../core/support/faulty-backend.js';
-import { failure, Fixture, watch } from '../core/support/fixture.js';
+import { blackhole, fails } from '../../support/core/faulty-backend.js';
+import { failure, Fixture, watch } from '../../support/core/fixture.js';
 
 describe('LockHealthIndicator', () => {
   let fixture: Fixture;

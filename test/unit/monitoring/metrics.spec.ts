@@ -3,11 +3,11 @@ import { readFileSync } from 'node:fs';
 import { Registry } from 'prom-client';
 import { registerLockMetrics } from 'nestjs-locked/prom-client';
 import { every } from '../../../lib/core/recipes/once/schedule.js';
-import { type Exporter, EXPORTERS } from '../../support/metric-exporters.js';
-import { FakeCache } from '../core/support/fake-cache.js';
-import { blackhole, fails } from '../core/support/faulty-backend.js';
-import { failure, Fixture, gate, LEASE, listenForWarnings } from '../core/support/fixture.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
+import { FakeCache } from '../../support/core/fake-cache.js';
+import { blackhole, fails } from '../../support/core/faulty-backend.js';
+import { failure, Fixture, gate, LEASE, listenForWarnings } from '../../support/core/fixture.js';
+import { type Exporter, EXPORTERS } from '../../support/metric-exporters.js';
 
 allowWarnings(/^NESTJS_LOCKED_METRICS .* their limit of 2 labels/);
 

@@ -4,12 +4,12 @@ import { NodeTracerProvider, type SpanProcessor } from '@opentelemetry/sdk-trace
 import { currentLease, lockChannels, type Locker } from 'nestjs-locked/core';
 import { instrumentLocks } from 'nestjs-locked/opentelemetry';
 import { every } from '../../../lib/core/recipes/once/schedule.js';
+import { allowWarnings } from '../../support/allow-warnings.js';
+import { FakeCache } from '../../support/core/fake-cache.js';
+import { blackhole } from '../../support/core/faulty-backend.js';
+import { failure, Fixture, gate, LEASE } from '../../support/core/fixture.js';
 import { inSpan, lockedCallPaths, recordSpans } from '../../support/span-recorder.js';
 import { subscribeTo } from '../../support/subscribe-to.js';
-import { FakeCache } from '../core/support/fake-cache.js';
-import { blackhole } from '../core/support/faulty-backend.js';
-import { failure, Fixture, gate, LEASE } from '../core/support/fixture.js';
-import { allowWarnings } from '../../support/allow-warnings.js';
 
 allowWarnings(/^NESTJS_LOCKED_METRICS .* no meter provider/);
 

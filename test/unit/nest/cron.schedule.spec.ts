@@ -2,7 +2,7 @@ import { jest } from '@jest/globals';
 import { CronTime } from 'cron';
 import { currentTick, LockOptionsError } from '../../../lib/core/index.js';
 import { createCronSchedule } from '../../../lib/nest/schedule/cron.schedule.js';
-import { Fixture } from '../core/support/fixture.js';
+import { Fixture } from '../../support/core/fixture.js';
 
 const HOUR = 3_600_000;
 const utc = (text: string): number => Date.parse(`${text}Z`);

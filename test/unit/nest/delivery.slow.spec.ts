@@ -5,8 +5,8 @@ import { LockBackendError, LockBusyError, Locker, LockQuotaError, LockTimeoutErr
 import { getBacklog } from '../../../lib/nest/messages/backlog.js';
 import { type Delivery, getDelivery } from '../../../lib/nest/messages/delivery.js';
 import type { HandlerCall } from '../../../lib/nest/messages/lock-attempt.js';
+import { gate } from '../../support/core/fixture.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
-import { gate } from '../core/support/fixture.js';
 
 class Consumer {
   @EventPattern('paid')

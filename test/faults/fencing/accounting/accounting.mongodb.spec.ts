@@ -1,5 +1,5 @@
+import { toDirectUrl } from '../../../support/fencing/rules/mongodb.fixture.js';
 import { MongodbReplicaSet } from '../../../support/servers/mongodb-replica-set.js';
-import { toDirectUrl } from '../../../integration/fencing/clients/mongodb/rules.fixture.js';
 import { expectBatchRulesToHold } from './batches/run-batches.js';
 import { expectRulesToHold, SEEDS, TIMEOUT_MS } from './run-accounting.js';
 

@@ -2,7 +2,6 @@
 // from mistakes.mjs, and the test compares each call's outcome with what is stored.
 // It also runs calls of a method with `batch`, under the faults in batches/faults.mjs.
 // `ACCOUNTING_SEEDS=20 LOCKED_ALL_ROUNDS=1 npx jest fencing/accounting` runs more seeds, and includes Prisma and MySQL.
-import { IS_FULL_RUN } from '../../../support/rounds.js';
 import {
   ENGINES,
   installForChild,
@@ -10,8 +9,9 @@ import {
   listJoinedClients,
   useBank,
   VARIANTS,
-} from '../../../integration/fencing/clients/bank.fixture.js';
-import { DEFERRED_CODES_DDL } from '../../../integration/fencing/clients/rules/sql.fixture.js';
+} from '../../../support/fencing/bank.fixture.js';
+import { DEFERRED_CODES_DDL } from '../../../support/fencing/rules/sql.fixture.js';
+import { IS_FULL_RUN } from '../../../support/rounds.js';
 import { expectBatchRulesToHold } from './batches/run-batches.js';
 import { expectRulesToHold, SEEDS, TIMEOUT_MS } from './run-accounting.js';
 

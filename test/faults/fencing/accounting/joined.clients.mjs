@@ -1,7 +1,7 @@
 // Both forms of `joinTransactions()`. All queries go to the client that a service would inject.
 import { joinTransactions, pgTransactions, prismaTransactions } from 'nestjs-locked/fencing';
 import { Pool } from 'pg';
-import { importTool } from '../../../integration/fencing/clients/open-client.mjs';
+import { importTool } from '../../../support/fencing/open-client.mjs';
 
 export async function openJoinedPrisma(url, poolSize) {
   const prisma = await (await importTool('prisma/open-prisma.mjs')).openPrisma(url, poolSize, joinTransactions);

@@ -1,7 +1,7 @@
 // The steps of the accounting test on MongoDB, which has no savepoints, and reports a conflict instead of a deadlock.
 import mongoose from 'mongoose';
 import { clsTransactions, currentTransaction, mongooseTransactions } from 'nestjs-locked/fencing';
-import { createHost } from '../../../integration/fencing/clients/open-client.mjs';
+import { createHost } from '../../../support/fencing/open-client.mjs';
 
 async function openHost(connection) {
   const { TransactionalAdapterMongoose } = await import('@nestjs-cls/transactional-adapter-mongoose');

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { createPool } from 'mysql2/promise';
 import { currentTransaction } from 'nestjs-locked/fencing';
 import { Pool } from 'pg';
-import { openClient } from '../../../integration/fencing/clients/open-client.mjs';
+import { openClient } from '../../../support/fencing/open-client.mjs';
 import { openJoinedDrizzle, openJoinedPrisma } from './joined.clients.mjs';
 
 const POSTGRES = {

@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { findDeadLinks } from '../../../package/docs/links.js';
+import { findDeadLinks } from '../../../support/package/links.js';
 import { ALLOWED_DIFFERENCES, findDifferences, type Observation } from './differences.js';
 
 describe('the allowed differences', () => {

@@ -15,7 +15,7 @@ import {
   listJoinedClients,
   useBank,
   VARIANTS,
-} from '../../../integration/fencing/clients/bank.fixture.js';
+} from '../../../support/fencing/bank.fixture.js';
 import { halfInQuickRun, IS_FULL_RUN } from '../../../support/rounds.js';
 import { type Configuration, expectNoDifferences, TIMEOUT_MS } from './run-differential.js';
 

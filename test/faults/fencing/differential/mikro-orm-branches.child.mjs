@@ -7,7 +7,7 @@ import { setTimeout } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
-import { importFrom } from '../../../integration/fencing/clients/open-client.mjs';
+import { importFrom } from '../../../support/fencing/open-client.mjs';
 import { defineEntities, ROWS } from './mikro-orm.model.mjs';
 
 const { url, version, seeds, count, build } = JSON.parse(process.argv[2]);

@@ -3,11 +3,11 @@
 // transaction that a method has joined. Prints where the stored rows or the errors differ.
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
-import { openLibrary } from '../../../integration/fencing/clients/mikro-orm/library.fixture.mjs';
+import { openLibrary } from '../../../support/fencing/mikro-orm/library.fixture.mjs';
 
 /**
  * @import { EventArgs } from '@mikro-orm/core'
- * @import { Folder, Options } from '../../../integration/fencing/clients/mikro-orm/library.fixture.mjs'
+ * @import { Folder, Options } from '../../../support/fencing/mikro-orm/library.fixture.mjs'
  * @typedef {{ folder: Folder, other: Folder, n: number }} Target Both stored folders, and a number for new IDs.
  * @typedef {object} Program
  * @property {[event: typeof EVENTS[number], read: keyof typeof READS][]} hooks

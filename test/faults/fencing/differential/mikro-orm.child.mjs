@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
-import { importFrom } from '../../../integration/fencing/clients/open-client.mjs';
+import { importFrom } from '../../../support/fencing/open-client.mjs';
 import { changeReturned, defineEntities, defineSteps, ROWS } from './mikro-orm.model.mjs';
 
 const { url, version, seeds, count, examples, build } = JSON.parse(process.argv[2]);

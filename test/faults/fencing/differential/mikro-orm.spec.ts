@@ -1,6 +1,6 @@
 // Like differential.spec.ts, but also compares the request's entities and their next flush. `ALLOWED` in
 // mikro-orm.child.mjs lists the allowed differences.
-import { installForChild, useBank } from '../../../integration/fencing/clients/bank.fixture.js';
+import { installForChild, useBank } from '../../../support/fencing/bank.fixture.js';
 import { runNode } from '../../../support/processes/run-node.js';
 import { IS_FULL_RUN, SEED } from '../../../support/rounds.js';
 

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { fencedTransaction } from '../../../../lib/backends/typeorm/index.js';
-import { createLocker, FencingFixture } from '../../../integration/fencing/fencing.fixture.js';
+import { createLocker, FencingFixture } from '../../../support/fencing/fencing.fixture.js';
 import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
 
 it('does not blame the pool of TypeORM when a proxy closes a new connection', async () => {

@@ -13,7 +13,7 @@ import {
   mysql2Transactions,
   pgTransactions,
 } from '../../../../lib/fencing/index.js';
-import { createLocker } from '../../../integration/fencing/leases.fixture.js';
+import { createLocker } from '../../../support/fencing/leases.fixture.js';
 import { readCodeBlocks } from '../../../support/manual.js';
 import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
 import { PostgresReplication } from '../../../support/servers/postgres-replication.js';

@@ -4,9 +4,9 @@ import { NestFactory } from '@nestjs/core';
 import { TypeOrmModule } from '@nestjs/typeorm';
 import { Locked, LockModule } from 'nestjs-locked';
 import { DataSource } from 'typeorm';
-import { Gate } from '../../../integration/nest/gate.js';
 import { fenceTableDdl } from '../../../../lib/fencing/index.js';
 import { createLockTables } from '../../../support/fixtures/sql.fixture.js';
+import { Gate } from '../../../support/gate.js';
 import { PostgresReplication } from '../../../support/servers/postgres-replication.js';
 
 @Injectable()

@@ -1,9 +1,9 @@
 // The pool of mysql2, and every client on top of it. They share a spec, because these servers are slow to start.
 // Select one client with `-t`, such as `npx jest mysql2 -t Knex`.
-import { ENGINES, listClients } from '../../../integration/fencing/clients/bank.fixture.js';
-import { describeFencedTransaction } from '../../../integration/fencing/clients/rules/describe-fenced-transaction.js';
-import { registeredClient, useSqlDatabase } from '../../../integration/fencing/clients/rules/sql.fixture.js';
-import { typeOrmClients } from '../../../integration/fencing/clients/typeorm/rules.fixture.js';
+import { ENGINES, listClients } from '../../../support/fencing/bank.fixture.js';
+import { describeFencedTransaction } from '../../../support/fencing/rules/describe-fenced-transaction.js';
+import { registeredClient, useSqlDatabase } from '../../../support/fencing/rules/sql.fixture.js';
+import { typeOrmClients } from '../../../support/fencing/rules/typeorm.fixture.js';
 
 describe.each(ENGINES.filter((engine) => engine !== 'postgres'))('%s:', (engine) => {
   const database = useSqlDatabase(engine);

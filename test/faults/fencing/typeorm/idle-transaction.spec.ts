@@ -4,7 +4,7 @@ import { MemoryBackend } from '../../../../lib/backends/memory/index.js';
 import { fencedTransaction } from '../../../../lib/backends/typeorm/index.js';
 import { LockBackendError, Locker } from '../../../../lib/core/index.js';
 import { FakeClock } from '../../../../lib/testing/fakes/fake-clock.js';
-import { FencingFixture, sell, readSold, createStock } from '../../../integration/fencing/fencing.fixture.js';
+import { FencingFixture, sell, readSold, createStock } from '../../../support/fencing/fencing.fixture.js';
 
 const LEASE_MS = 2_000;
 

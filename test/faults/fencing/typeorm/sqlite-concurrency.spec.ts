@@ -1,10 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DataSource, EntityManager } from 'typeorm';
-import { LockUsageError, StaleTokenError, type Lease } from '../../../../lib/core/index.js';
 import { fencedTransaction, plainTransaction } from '../../../../lib/backends/typeorm/index.js';
+import { LockUsageError, StaleTokenError, type Lease } from '../../../../lib/core/index.js';
 import { fenceTableDdl } from '../../../../lib/fencing/index.js';
-import { pollUntil } from '../../../support/timing/poll-until.js';
-import { assertInTime, retryOnStall } from '../../../support/timing/retry-on-stall.js';
 import { SQLITE_DRIVER_NAMES } from '../../../support/clients/sqlite-engines.js';
 import {
   FencingFixture,
@@ -14,7 +12,9 @@ import {
   readSold,
   createStock,
   Stock,
-} from '../../../integration/fencing/fencing.fixture.js';
+} from '../../../support/fencing/fencing.fixture.js';
+import { pollUntil } from '../../../support/timing/poll-until.js';
+import { assertInTime, retryOnStall } from '../../../support/timing/retry-on-stall.js';
 
 const RUNS = 1_000;
 const CONCURRENCY = 20;

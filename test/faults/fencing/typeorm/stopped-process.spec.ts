@@ -2,13 +2,7 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { fencedTransaction } from '../../../../lib/backends/typeorm/index.js';
-import {
-  FencingFixture,
-  createLocker,
-  sell,
-  readSold,
-  createStock,
-} from '../../../integration/fencing/fencing.fixture.js';
+import { FencingFixture, createLocker, sell, readSold, createStock } from '../../../support/fencing/fencing.fixture.js';
 
 const LEASE_MS = 2_000;
 

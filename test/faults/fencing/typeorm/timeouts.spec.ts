@@ -3,9 +3,9 @@ import { MemoryBackend } from '../../../../lib/backends/memory/index.js';
 import { fencedTransaction } from '../../../../lib/backends/typeorm/index.js';
 import { Locker } from '../../../../lib/core/index.js';
 import { FakeClock } from '../../../../lib/testing/fakes/fake-clock.js';
-import { startHandoffFixture } from '../../../support/fixtures/handoff.fixture.js';
 import { backendFromUrl } from '../../../support/clients/backend-from-url.js';
-import { FencingFixture, sell, readSold, createStock } from '../../../integration/fencing/fencing.fixture.js';
+import { FencingFixture, sell, readSold, createStock } from '../../../support/fencing/fencing.fixture.js';
+import { startHandoffFixture } from '../../../support/fixtures/handoff.fixture.js';
 
 const LONG = { lease: '60s', wait: '60s' } as const;
 

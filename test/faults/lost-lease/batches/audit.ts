@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { LockLostError } from 'nestjs-locked';
-import { DECLINED } from '../../../integration/fencing/clients/rules/rule.js';
+import { DECLINED } from '../../../support/fencing/rules/rule.js';
 import { getLoss, LOSS_CODES, type LossName } from '../losses.js';
 import { type Item, toResult } from './counter.js';
 

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { lockChannels, type LostEvent } from 'nestjs-locked/core';
 import type pg from 'pg';
-import type { TestClient, TestDatabase } from '../../../integration/fencing/clients/rules/rule.js';
+import type { TestClient, TestDatabase } from '../../../support/fencing/rules/rule.js';
 import type { AddedToxic, TcpProxy } from '../../../support/proxy/tcp-proxy.js';
 import { subscribeTo } from '../../../support/subscribe-to.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';

@@ -1,8 +1,4 @@
-import {
-  mongooseClient,
-  toDirectUrl,
-  useMongodbDatabase,
-} from '../../../integration/fencing/clients/mongodb/rules.fixture.js';
+import { mongooseClient, toDirectUrl, useMongodbDatabase } from '../../../support/fencing/rules/mongodb.fixture.js';
 import { withMongodb } from '../../../support/servers/mongodb-server.js';
 import { describeBatches } from './describe-batches.js';
 

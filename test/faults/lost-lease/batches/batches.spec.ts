@@ -1,6 +1,6 @@
-import { listClients } from '../../../integration/fencing/clients/bank.fixture.js';
-import { registeredClient, useSqlDatabase } from '../../../integration/fencing/clients/rules/sql.fixture.js';
-import { typeOrmClients } from '../../../integration/fencing/clients/typeorm/rules.fixture.js';
+import { listClients } from '../../../support/fencing/bank.fixture.js';
+import { registeredClient, useSqlDatabase } from '../../../support/fencing/rules/sql.fixture.js';
+import { typeOrmClients } from '../../../support/fencing/rules/typeorm.fixture.js';
 import { describeBatches } from './describe-batches.js';
 
 const REGISTERED = listClients('postgres');

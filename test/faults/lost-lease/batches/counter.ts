@@ -1,6 +1,6 @@
 import { Inject, Injectable } from '@nestjs/common';
 import { Locked } from 'nestjs-locked';
-import { DECLINED, type TestClient } from '../../../integration/fencing/clients/rules/rule.js';
+import { DECLINED, type TestClient } from '../../../support/fencing/rules/rule.js';
 
 export const CLIENT = Symbol('client');
 

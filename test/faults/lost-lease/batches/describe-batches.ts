@@ -5,7 +5,7 @@
  */
 import { lockTableDdl, markTableDdl } from 'nestjs-locked/postgres';
 import pg from 'pg';
-import type { Subject, TestClient, TestDatabase } from '../../../integration/fencing/clients/rules/rule.js';
+import type { Subject, TestClient, TestDatabase } from '../../../support/fencing/rules/rule.js';
 import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
 import { oneInQuickRun } from '../../../support/rounds.js';
 import { type SqlServer, startPostgres } from '../../../support/servers/sql-server.js';

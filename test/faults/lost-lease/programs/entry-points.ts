@@ -5,7 +5,7 @@ import { HttpAdapterHost } from '@nestjs/core';
 import { ClientProxyFactory, EventPattern, Payload, Transport } from '@nestjs/microservices';
 import { Locked, UseLock } from 'nestjs-locked';
 import { lastValueFrom } from 'rxjs';
-import { freePorts } from '../../../../sample-app/demos/flash-sale/free-ports.js';
+import { freePorts } from '../../../support/free-ports.js';
 import { captureRun } from '../run.js';
 import { listShapes, Shape, Shop } from './shape.js';
 

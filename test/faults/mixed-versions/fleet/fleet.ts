@@ -1,8 +1,8 @@
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { DedicatedBackend } from '../../../integration/security/dedicated-backends.js';
-import { PREVIOUS_RELEASE } from '../../../package/released/releases.js';
+import { PREVIOUS_RELEASE } from '../../../support/package/releases.js';
 import { rounds } from '../../../support/rounds.js';
+import type { DedicatedBackend } from '../../../support/security/dedicated-backends.js';
 import { stopAll } from '../../../support/servers/start-together.js';
 import type { InstalledRelease } from './use-release.js';
 import { Worker, WORKER_SCRIPT } from './worker.js';

@@ -5,7 +5,7 @@ import type * as mysql from '../../../../lib/backends/sql/mysql/index.js';
 import type * as typeorm from '../../../../lib/backends/typeorm/index.js';
 import type * as core from '../../../../lib/core/index.js';
 import type * as fencing from '../../../../lib/fencing/index.js';
-import type { Project } from '../../../package/released/project.js';
+import type { Project } from '../../../support/package/project.js';
 
 /** The entry points by folder. A release has the present types, although it may lack some of the exports. */
 interface EntryPoints {

@@ -1,6 +1,6 @@
 import { build } from '../../../../scripts/support/build.mjs';
-import { Project } from '../../../package/released/project.js';
-import { getTarballPath, type Release } from '../../../package/released/releases.js';
+import { Project } from '../../../support/package/project.js';
+import { getTarballPath, type Release } from '../../../support/package/releases.js';
 import { WORKER_SCRIPT } from './worker.js';
 
 /** Returns the project in which the release is installed. */

@@ -3,7 +3,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { freePorts } from '../../../../sample-app/demos/flash-sale/free-ports.js';
+import { freePorts } from '../../../support/free-ports.js';
 import type { SentinelServer } from '../../../support/servers/sentinel-server.js';
 import type { SentinelFixture } from './sentinel.fixture.js';
 

@@ -6,10 +6,10 @@ import { promisify } from 'node:util';
 import { cassandra, type CassandraLockOptions, lockTableCql } from '../../../../lib/backends/cassandra/index.js';
 import { Locker } from '../../../../lib/core/index.js';
 import { createKeyspace, withCassandra } from '../../../support/clients/with-cassandra.js';
+import { findLeaks, SECRETS } from '../../../support/security/canary.js';
 import { KEYSPACE } from '../../../support/servers/cassandra-definition.js';
 import { CassandraServer } from '../../../support/servers/cassandra-server.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
-import { findLeaks, SECRETS } from '../../security/canary.js';
 
 /** The role names are secrets too, because Cassandra's errors quote them. */
 const LOCKER = `locker_${SECRETS.plain}`;

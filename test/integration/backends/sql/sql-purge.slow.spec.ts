@@ -2,9 +2,9 @@ import { jest } from '@jest/globals';
 import { PurgeScheduler } from '../../../../lib/backends/sql/purge-scheduler.js';
 import { Locker } from '../../../../lib/core/index.js';
 import { systemClock } from '../../../../lib/core/time/clock.js';
-import { SQL_BACKEND_FIXTURES, SQL_BACKEND_NAMES } from '../sql-backend.fixtures.js';
-import { withSql } from '../../../support/clients/with-sql.js';
 import { sqliteEngine, DEFAULT_SQLITE_DRIVER } from '../../../support/clients/sqlite-engines.js';
+import { withSql } from '../../../support/clients/with-sql.js';
+import { SQL_BACKEND_FIXTURES, SQL_BACKEND_NAMES } from '../../../support/fixtures/sql-backend.fixtures.js';
 
 async function runSql(url: string, sql: string): Promise<unknown[]> {
   if (url.includes('://')) return (await withSql(url, (query) => query(sql))).map(({ name }) => String(name));

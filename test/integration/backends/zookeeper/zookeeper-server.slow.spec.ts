@@ -3,11 +3,11 @@ import client from 'node-zookeeper-client';
 import { openZookeeper } from '../../../../lib/backends/zookeeper/zookeeper.options.js';
 import type { LockBackend } from '../../../../lib/core/contract/backend.js';
 import { Locker } from '../../../../lib/core/index.js';
-import { pollUntil } from '../../../support/timing/poll-until.js';
-import { listenForWarnings } from '../../../unit/core/support/fixture.js';
 import { ZookeeperAdmin } from '../../../support/clients/zookeeper-admin.js';
-import { injectError } from '../../../support/proxy/zookeeper-messages.js';
+import { listenForWarnings } from '../../../support/core/fixture.js';
 import { ZookeeperFixture } from '../../../support/fixtures/zookeeper.fixture.js';
+import { injectError } from '../../../support/proxy/zookeeper-messages.js';
+import { pollUntil } from '../../../support/timing/poll-until.js';
 
 const SESSION_MS = 2_000;
 const UNIMPLEMENTED = -6;

@@ -4,10 +4,10 @@ import { DataSource } from 'typeorm';
 import * as typeorm from '../../../../lib/backends/typeorm/index.js';
 import type { LeaseSet } from '../../../../lib/core/index.js';
 import { fencedTransaction, mysql2Transactions } from '../../../../lib/fencing/index.js';
+import { ENGINES, listClients, useBank } from '../../../support/fencing/bank.fixture.js';
+import { createLocker } from '../../../support/fencing/leases.fixture.js';
+import { type OpenClient, openClient } from '../../../support/fencing/open-client.mjs';
 import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
-import { createLocker } from '../leases.fixture.js';
-import { ENGINES, listClients, useBank } from './bank.fixture.js';
-import { type OpenClient, openClient } from './open-client.mjs';
 
 const READ = 'SELECT balance FROM accounts WHERE id = 1';
 const WITHDRAW = 'UPDATE accounts SET balance = balance - 1 WHERE id = 1';

@@ -2,9 +2,9 @@ import { Pool } from 'pg';
 import * as typeorm from '../../../../lib/backends/typeorm/index.js';
 import type { Lease } from '../../../../lib/core/index.js';
 import { fencedTransaction, pgTransactions } from '../../../../lib/fencing/index.js';
+import { createLocker, FencingFixture } from '../../../support/fencing/fencing.fixture.js';
 import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
-import { createLocker, FencingFixture } from '../fencing.fixture.js';
 
 describe('behind a proxy that translates ports, PostgreSQL logs no error', () => {
   let fixture: FencingFixture;

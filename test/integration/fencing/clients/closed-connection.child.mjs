@@ -4,7 +4,7 @@ import { Locker } from 'nestjs-locked/core';
 import { fencedTransaction } from 'nestjs-locked/fencing';
 import { memory } from 'nestjs-locked/memory';
 import { Client } from 'pg';
-import { openClient } from './open-client.mjs';
+import { openClient } from '../../../support/fencing/open-client.mjs';
 
 const [name, where, url, adminUrl] = process.argv.slice(2);
 setTimeout(() => process.exit(2), 20_000);

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Locker } from 'nestjs-locked/core';
 import { fencedTransaction } from 'nestjs-locked/fencing';
 import { memory } from 'nestjs-locked/memory';
-import { openClient } from './open-client.mjs';
+import { openClient } from '../../../support/fencing/open-client.mjs';
 
 const CALLS = 20;
 const [name, url] = process.argv.slice(2);

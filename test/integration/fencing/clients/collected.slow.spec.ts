@@ -1,5 +1,5 @@
+import { useBank } from '../../../support/fencing/bank.fixture.js';
 import { runNode } from '../../../support/processes/run-node.js';
-import { useBank } from './bank.fixture.js';
 
 const bank = useBank('postgres');
 

@@ -1,9 +1,9 @@
 import type { EntityManager, EventSubscriber } from '@mikro-orm/core';
 import { fencedTransaction, type TransactionClient } from '../../../../lib/fencing/index.js';
 import { captureWarnings } from '../../../support/capture-warnings.js';
-import { createLocker } from '../leases.fixture.js';
-import { ENGINES, useBank } from './bank.fixture.js';
-import { type OpenClient, openClient } from './open-client.mjs';
+import { ENGINES, useBank } from '../../../support/fencing/bank.fixture.js';
+import { createLocker } from '../../../support/fencing/leases.fixture.js';
+import { type OpenClient, openClient } from '../../../support/fencing/open-client.mjs';
 
 const CANNOT_COMMIT = { code: 'LOCK_USAGE', message: expect.stringContaining('cannot commit') };
 const WITHDRAW = 'UPDATE accounts SET balance = balance - 10 WHERE id = 1';

@@ -6,10 +6,10 @@ import { Pool } from 'pg';
 import { type Lease, Locker } from 'nestjs-locked/core';
 import { currentTransaction, fencedTransaction, fenceTableDdl, pgTransactions } from 'nestjs-locked/fencing';
 import { lockTableDdl, postgres } from 'nestjs-locked/postgres';
+import { createLocker } from '../../../support/fencing/leases.fixture.js';
 import { IS_FULL_RUN } from '../../../support/rounds.js';
 import { startPgBouncer } from '../../../support/servers/pg-bouncer.js';
 import { type SqlServer, startPostgres } from '../../../support/servers/sql-server.js';
-import { createLocker } from '../leases.fixture.js';
 
 let server: SqlServer;
 

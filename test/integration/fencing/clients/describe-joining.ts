@@ -3,9 +3,9 @@ import { EventEmitter2, EventEmitterModule } from '@nestjs/event-emitter';
 import { createCache } from 'cache-manager';
 import { detached, Locked, LockService, LockUsageError, memory } from 'nestjs-locked';
 import type { AnyTransactionClient } from 'nestjs-locked/fencing';
-import { Gate } from '../../nest/gate.js';
-import { boot } from '../../nest/support.js';
-import type { useBank } from './bank.fixture.js';
+import type { useBank } from '../../../support/fencing/bank.fixture.js';
+import { Gate } from '../../../support/gate.js';
+import { boot } from '../../../support/nest/application.js';
 
 export const DECLINED = new Error('declined');
 export const UNCHANGED = [100, 100, 100];

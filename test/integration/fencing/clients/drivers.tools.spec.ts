@@ -1,11 +1,11 @@
 import type Postgres from 'postgres';
 import * as fencing from '../../../../lib/fencing/index.js';
 import { captureWarnings } from '../../../support/capture-warnings.js';
+import { installForChild, useBank } from '../../../support/fencing/bank.fixture.js';
+import { createLocker } from '../../../support/fencing/leases.fixture.js';
+import { importFrom, openClient } from '../../../support/fencing/open-client.mjs';
 import { runNode } from '../../../support/processes/run-node.js';
-import { createLocker } from '../leases.fixture.js';
-import { installForChild, useBank } from './bank.fixture.js';
 import { refusalOf } from '../../../support/refusal-of.js';
-import { importFrom, openClient } from './open-client.mjs';
 
 const bank = useBank('postgres');
 const warnings = captureWarnings();

@@ -4,9 +4,9 @@ import { DataSource } from 'typeorm';
 import { currentLease, detached, type Lease, Locked, LockService, memory } from 'nestjs-locked';
 import { fencedTransaction, mikroOrmTransactions } from 'nestjs-locked/fencing';
 import { currentTransaction, fencedTransaction as fencedOnTypeOrm, plainTransaction } from 'nestjs-locked/typeorm';
-import { boot } from '../../nest/support.js';
-import { listClients, useBank } from './bank.fixture.js';
-import { type OpenClient, openClient } from './open-client.mjs';
+import { listClients, useBank } from '../../../support/fencing/bank.fixture.js';
+import { type OpenClient, openClient } from '../../../support/fencing/open-client.mjs';
+import { boot } from '../../../support/nest/application.js';
 
 type Work = () => Promise<unknown>;
 

@@ -3,10 +3,10 @@ import type { PoolConnection } from 'mysql2/promise';
 import { type PoolClient, Query } from 'pg';
 import { fencedTransaction } from '../../../../lib/fencing/index.js';
 import { captureWarnings } from '../../../support/capture-warnings.js';
-import { Gate } from '../../nest/gate.js';
-import { createLocker } from '../leases.fixture.js';
-import { ENGINES, useBank } from './bank.fixture.js';
-import { type OpenClient, openClient } from './open-client.mjs';
+import { ENGINES, useBank } from '../../../support/fencing/bank.fixture.js';
+import { createLocker } from '../../../support/fencing/leases.fixture.js';
+import { type OpenClient, openClient } from '../../../support/fencing/open-client.mjs';
+import { Gate } from '../../../support/gate.js';
 
 const LATE = /after its transaction had ended/;
 const setBalance = (id: number, balance: string | number) =>

@@ -1,11 +1,11 @@
 import { jest } from '@jest/globals';
 import { fencedTransaction, type TransactionClient } from '../../../../lib/fencing/index.js';
 import { captureWarnings } from '../../../support/capture-warnings.js';
+import { ENGINES, listClients, useBank } from '../../../support/fencing/bank.fixture.js';
+import { createLocker } from '../../../support/fencing/leases.fixture.js';
+import { type OpenClient, openClient } from '../../../support/fencing/open-client.mjs';
+import { Gate } from '../../../support/gate.js';
 import { IS_FULL_RUN } from '../../../support/rounds.js';
-import { Gate } from '../../nest/gate.js';
-import { createLocker } from '../leases.fixture.js';
-import { ENGINES, listClients, useBank } from './bank.fixture.js';
-import { type OpenClient, openClient } from './open-client.mjs';
 
 /** The server refuses to restore a timeout from this value. */
 const BREAK_RESTORE = "SET @nestjs_locked_innodb_lock_wait_timeout = 'broken'";

@@ -5,7 +5,7 @@ import { Worker } from 'node:worker_threads';
 import { Locker } from 'nestjs-locked/core';
 import { drizzleTransactions, fencedTransaction, fenceTableDdl } from 'nestjs-locked/fencing';
 import { memory } from 'nestjs-locked/memory';
-import { importFrom } from './open-client.mjs';
+import { importFrom } from '../../../support/fencing/open-client.mjs';
 
 // A frozen PGlite blocks the event loop, so only another thread can end the process.
 new Worker(`setTimeout(() => process.kill(process.pid, 'SIGKILL'), 60_000)`, { eval: true }).unref();

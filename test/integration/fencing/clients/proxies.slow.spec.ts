@@ -1,13 +1,13 @@
 import { DataSource } from 'typeorm';
 import * as typeorm from '../../../../lib/backends/typeorm/index.js';
 import { fencedTransaction } from '../../../../lib/fencing/index.js';
+import { useBank } from '../../../support/fencing/bank.fixture.js';
+import { createLocker } from '../../../support/fencing/leases.fixture.js';
+import { openClient } from '../../../support/fencing/open-client.mjs';
 import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
 import { IS_FULL_RUN } from '../../../support/rounds.js';
 import { startPgBouncer } from '../../../support/servers/pg-bouncer.js';
 import { startPgpool } from '../../../support/servers/pgpool.js';
-import { createLocker } from '../leases.fixture.js';
-import { useBank } from './bank.fixture.js';
-import { openClient } from './open-client.mjs';
 
 const WITHDRAW = 'UPDATE accounts SET balance = balance - 1 WHERE id = 1';
 

@@ -11,10 +11,10 @@ import postgres, { type TransactionSql } from 'postgres';
 import { Locked, type LockModuleOptions, LockService, memory } from 'nestjs-locked';
 import * as fencing from 'nestjs-locked/fencing';
 import { bindLocks } from 'nestjs-locked/testing';
-import { boot } from '../../nest/support.js';
-import { createLocker } from '../leases.fixture.js';
-import { allowRequireOfNest, useBank } from './bank.fixture.js';
 import { allowWarnings } from '../../../support/allow-warnings.js';
+import { allowRequireOfNest, useBank } from '../../../support/fencing/bank.fixture.js';
+import { createLocker } from '../../../support/fencing/leases.fixture.js';
+import { boot } from '../../../support/nest/application.js';
 
 allowWarnings(/\[ExceptionHandler\] LockOptionsError/);
 

@@ -2,9 +2,9 @@
 import type { Pool } from 'pg';
 import { drizzleTransactions, fencedTransaction, type TransactionClient } from '../../../../lib/fencing/index.js';
 import { allowWarnings } from '../../../support/allow-warnings.js';
-import { createLocker } from '../leases.fixture.js';
-import { listClients, useBank } from './bank.fixture.js';
-import { type OpenClient, openClient } from './open-client.mjs';
+import { listClients, useBank } from '../../../support/fencing/bank.fixture.js';
+import { createLocker } from '../../../support/fencing/leases.fixture.js';
+import { type OpenClient, openClient } from '../../../support/fencing/open-client.mjs';
 
 allowWarnings(/^NESTJS_LOCKED_FENCING A query ran after/);
 

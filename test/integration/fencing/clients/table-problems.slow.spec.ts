@@ -3,13 +3,13 @@ import { Locker } from 'nestjs-locked/core';
 import { fencedTransaction } from 'nestjs-locked/fencing';
 import { lockTableDdl, markTableDdl, postgres } from 'nestjs-locked/postgres';
 import * as typeorm from 'nestjs-locked/typeorm';
-import { findFenceTableProblem } from '../../../../lib/fencing/transaction/dialect/startup-check.js';
 import { adaptClient } from '../../../../lib/fencing/clients/adapt-client.js';
 import { findFenceTableProblem as findTypeOrmProblem } from '../../../../lib/fencing/clients/typeorm/fence-table.check.js';
+import { findFenceTableProblem } from '../../../../lib/fencing/transaction/dialect/startup-check.js';
 import { captureWarnings } from '../../../support/capture-warnings.js';
-import { createLocker } from '../leases.fixture.js';
-import { useBank } from './bank.fixture.js';
-import { type OpenClient, openClient } from './open-client.mjs';
+import { useBank } from '../../../support/fencing/bank.fixture.js';
+import { createLocker } from '../../../support/fencing/leases.fixture.js';
+import { type OpenClient, openClient } from '../../../support/fencing/open-client.mjs';
 
 const bank = useBank('postgres', {
   nestjs_locked: lockTableDdl('postgres'),

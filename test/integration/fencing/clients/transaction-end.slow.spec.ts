@@ -1,9 +1,9 @@
 import { jest } from '@jest/globals';
 import type { Sequelize, Transaction } from 'sequelize';
 import { fencedTransaction } from '../../../../lib/fencing/index.js';
-import { createLocker } from '../leases.fixture.js';
-import { ENGINES, listClients, useBank } from './bank.fixture.js';
-import { type OpenClient, openClient } from './open-client.mjs';
+import { ENGINES, listClients, useBank } from '../../../support/fencing/bank.fixture.js';
+import { createLocker } from '../../../support/fencing/leases.fixture.js';
+import { type OpenClient, openClient } from '../../../support/fencing/open-client.mjs';
 
 const WITHDRAW = 'UPDATE accounts SET balance = balance - 10 WHERE id = 1';
 

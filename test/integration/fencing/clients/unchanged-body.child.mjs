@@ -3,7 +3,7 @@
 import { NestFactory } from '@nestjs/core';
 import { detached, Locked, LockModule, memory } from 'nestjs-locked';
 import { clsTransactions, mongooseTransactions, sequelizeTransactions } from 'nestjs-locked/fencing';
-import { importFrom, openClient } from './open-client.mjs';
+import { importFrom, openClient } from '../../../support/fencing/open-client.mjs';
 
 const [name, url] = process.argv.slice(2);
 

@@ -1,4 +1,4 @@
-import { useBank } from './bank.fixture.js';
+import { useBank } from '../../../support/fencing/bank.fixture.js';
 import { countStoredWrites, TABLES } from './unchanged-body.js';
 
 const bank = useBank('mariadb', TABLES);

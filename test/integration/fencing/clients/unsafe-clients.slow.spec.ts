@@ -2,11 +2,11 @@ import type * as kysely from 'kysely';
 import pg from 'pg';
 import * as fencing from '../../../../lib/fencing/index.js';
 import { captureWarnings } from '../../../support/capture-warnings.js';
-import { IS_FULL_RUN } from '../../../support/rounds.js';
-import { createLocker } from '../leases.fixture.js';
-import { installClient, useBank } from './bank.fixture.js';
+import { installClient, useBank } from '../../../support/fencing/bank.fixture.js';
+import { createLocker } from '../../../support/fencing/leases.fixture.js';
+import { importFrom, openClient } from '../../../support/fencing/open-client.mjs';
 import { refusalOf } from '../../../support/refusal-of.js';
-import { importFrom, openClient } from './open-client.mjs';
+import { IS_FULL_RUN } from '../../../support/rounds.js';
 
 const bank = useBank('postgres');
 const warnings = captureWarnings();

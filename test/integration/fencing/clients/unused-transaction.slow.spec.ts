@@ -3,9 +3,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type INestApplicationContext, Injectable } from '@nestjs/common';
 import { Locked, memory } from 'nestjs-locked';
 import { captureWarnings } from '../../../support/capture-warnings.js';
-import { boot } from '../../nest/support.js';
-import { useBank } from './bank.fixture.js';
-import { type OpenClient, openClient } from './open-client.mjs';
+import { useBank } from '../../../support/fencing/bank.fixture.js';
+import { type OpenClient, openClient } from '../../../support/fencing/open-client.mjs';
+import { boot } from '../../../support/nest/application.js';
 
 type Work = () => unknown;
 

@@ -3,7 +3,7 @@ import { afterCommit, currentLease, type Lease, LockLostError, LockTimeoutError,
 import { fencedTransaction, plainTransaction } from 'nestjs-locked/typeorm';
 import type { HeldLease } from '../../../../lib/core/lease/held-lease.js';
 import { getLocker } from '../../../../lib/nest/service/lock.service.js';
-import { Gate } from '../gate.js';
+import { Gate } from '../../../support/gate.js';
 import { toOutcome, useShop } from './shop.fixture.js';
 
 const { start, stored, insert, query, getDataSource } = useShop();

@@ -5,9 +5,9 @@ import { ObjectId, UUID } from 'mongodb';
 import { afterCommit, currentLease, detached, lockChannels } from 'nestjs-locked';
 import { LockOpenTelemetryModule } from 'nestjs-locked/opentelemetry';
 import { fencedTransaction } from 'nestjs-locked/typeorm';
+import { Gate } from '../../../support/gate.js';
 import { inSpan, recordSpans } from '../../../support/span-recorder.js';
 import { subscribeTo } from '../../../support/subscribe-to.js';
-import { Gate } from '../gate.js';
 import { toOutcome, useShop } from './shop.fixture.js';
 
 const { start, stored, getDataSource } = useShop();

@@ -5,8 +5,8 @@ import { currentTransaction, fencedTransaction, fenceTableDdl, mysql2Transaction
 import * as typeorm from 'nestjs-locked/typeorm';
 import { createPool, type Pool } from 'mysql2/promise';
 import { DataSource } from 'typeorm';
-import { useBank } from '../../fencing/clients/bank.fixture.js';
-import { boot } from '../support.js';
+import { useBank } from '../../../support/fencing/bank.fixture.js';
+import { boot } from '../../../support/nest/application.js';
 import { toOutcome } from './shop.fixture.js';
 
 type Query = (sql: string) => Promise<unknown>;

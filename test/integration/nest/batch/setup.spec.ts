@@ -8,7 +8,7 @@ import { SubscribeMessage } from '@nestjs/websockets';
 import { type KeySource, Locked, type LockModuleOptions, memory, UseLock } from 'nestjs-locked';
 import type { AnyTransactionClient } from 'nestjs-locked/fencing';
 import { bindLocks, FakeLocks } from 'nestjs-locked/testing';
-import { boot } from '../support.js';
+import { boot } from '../../../support/nest/application.js';
 
 const BATCH = { transaction: true, batch: 100 };
 const nothing: MethodDecorator = () => undefined;

@@ -2,8 +2,8 @@ import type { INestApplicationContext, ModuleMetadata } from '@nestjs/common';
 import { Locked, type LockedOptions, type LockModuleOptions, LockService, memory } from 'nestjs-locked';
 import { currentTransaction } from 'nestjs-locked/typeorm';
 import { DataSource } from 'typeorm';
-import { useBank } from '../../fencing/clients/bank.fixture.js';
-import { boot } from '../support.js';
+import { useBank } from '../../../support/fencing/bank.fixture.js';
+import { boot } from '../../../support/nest/application.js';
 
 type Items = readonly string[];
 type Options = Pick<LockedOptions, 'wait' | 'maxHold' | 'onLost' | 'awaitRelease'> & {

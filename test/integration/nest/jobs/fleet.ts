@@ -10,7 +10,7 @@ import {
   memory,
   type OnceLockedOptions,
 } from 'nestjs-locked';
-import { boot } from '../support.js';
+import { boot } from '../../../support/nest/application.js';
 
 export const SECOND = 1_000;
 export const MINUTE = 60_000;

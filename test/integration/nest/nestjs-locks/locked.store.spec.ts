@@ -3,9 +3,9 @@ import { type LockBackend, type LockModuleOptions, LockService, memory } from 'n
 import { LockedStore } from 'nestjs-locked/nestjs-locks';
 import { provideFakeLocks } from 'nestjs-locked/testing';
 import type { Provider } from '@nestjs/common';
-import { LocksModule, LocksStorage } from '../../../support/nestjs-locks/index.js';
-import { boot } from '../support.js';
 import { allowWarnings } from '../../../support/allow-warnings.js';
+import { boot } from '../../../support/nest/application.js';
+import { LocksModule, LocksStorage } from '../../../support/nestjs-locks/index.js';
 
 allowWarnings(/\[ExceptionHandler\] LockOptionsError/);
 

@@ -1,6 +1,6 @@
 import { type CanActivate, UseGuards } from '@nestjs/common';
 import { LockModule, LockService, memory } from 'nestjs-locked';
-import { Gate } from '../gate.js';
+import { Gate } from '../../../support/gate.js';
 import { Account, RECEIPT_PATTERN } from './account.js';
 import type { Session } from './callers/caller.js';
 import type { Cell } from './cells.js';

@@ -1,6 +1,6 @@
 import driver from 'cassandra-driver';
 import { toBackendError } from '../../../../lib/backends/cassandra/cassandra.errors.js';
-import { findLeaks, SECRETS } from '../../../integration/security/canary.js';
+import { findLeaks, SECRETS } from '../../../support/security/canary.js';
 
 const { ArgumentError, AuthenticationError, NoHostAvailableError, OperationTimedOutError, ResponseError } =
   driver.errors;

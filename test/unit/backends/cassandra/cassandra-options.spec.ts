@@ -4,7 +4,7 @@ import { loadBackend } from '../../../../lib/backends/backend.loader.js';
 import { openCassandra } from '../../../../lib/backends/cassandra/cassandra.options.js';
 import { parseCassandraUrl } from '../../../../lib/backends/cassandra/cassandra.url.js';
 import { cassandra, type CassandraLockOptions, lockTableCql } from '../../../../lib/backends/cassandra/index.js';
-import { findLeaks, SECRETS } from '../../../integration/security/canary.js';
+import { findLeaks, SECRETS } from '../../../support/security/canary.js';
 
 /** No test in this file connects. */
 const url = 'cassandra://127.0.0.1/shop';

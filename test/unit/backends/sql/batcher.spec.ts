@@ -1,9 +1,9 @@
 import { jest } from '@jest/globals';
 import { createStalledError } from '../../../../lib/backends/sql/pool/abandoned-sessions.js';
-import { ConnectionScheduler } from '../../../../lib/backends/sql/pool/connection-scheduler.js';
 import { Batcher } from '../../../../lib/backends/sql/pool/batcher.js';
+import { ConnectionScheduler } from '../../../../lib/backends/sql/pool/connection-scheduler.js';
 import { createPostgresBatch } from '../../../../lib/backends/sql/postgres/postgres.batch.js';
-import { Gate } from '../../../integration/nest/gate.js';
+import { Gate } from '../../../support/gate.js';
 
 describe('Batcher for SQL statements', () => {
   let scheduler: ConnectionScheduler;

@@ -1,6 +1,6 @@
 import { jest } from '@jest/globals';
 import { ConnectionScheduler, type Priority } from '../../../../lib/backends/sql/pool/connection-scheduler.js';
-import { Gate } from '../../../integration/nest/gate.js';
+import { Gate } from '../../../support/gate.js';
 
 describe('ConnectionScheduler', () => {
   const gates: Gate[] = [];

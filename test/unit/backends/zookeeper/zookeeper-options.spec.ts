@@ -1,8 +1,8 @@
 import { inspect } from 'node:util';
 import { zookeeper, type ZookeeperLockOptions } from '../../../../lib/backends/zookeeper/index.js';
 import { parseZookeeperUrl } from '../../../../lib/backends/zookeeper/zookeeper.url.js';
-import { realProcess } from '../../core/support/fixture.js';
 import { allowWarnings } from '../../../support/allow-warnings.js';
+import { realProcess } from '../../../support/core/fixture.js';
 
 allowWarnings(/^NESTJS_LOCKED_ZOOKEEPER .* is not encrypted/);
 

@@ -1,6 +1,6 @@
 import type { CallOptions, LockList } from '../../../../lib/core/index.js';
-import { pause } from '../support/faulty-backend.js';
-import { watch } from '../support/fixture.js';
+import { pause } from '../../../support/core/faulty-backend.js';
+import { watch } from '../../../support/core/fixture.js';
 import { Fleet, VISIBLE_MS } from './fleet.js';
 
 describe('blocking chains', () => {

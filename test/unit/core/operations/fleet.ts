@@ -7,8 +7,8 @@ import {
   type LockerOptions,
 } from '../../../../lib/core/index.js';
 import { FakeClock } from '../../../../lib/testing/fakes/fake-clock.js';
-import { blackhole, FaultyBackend } from '../support/faulty-backend.js';
-import { gate, watch } from '../support/fixture.js';
+import { blackhole, FaultyBackend } from '../../../support/core/faulty-backend.js';
+import { gate, watch } from '../../../support/core/fixture.js';
 
 /** The longest time until a lock appears in a heartbeat. */
 export const VISIBLE_MS = 2_000;

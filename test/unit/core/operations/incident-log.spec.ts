@@ -1,7 +1,7 @@
 import { jest } from '@jest/globals';
 import { LockTimeoutError } from '../../../../lib/core/index.js';
-import { blackhole } from '../support/faulty-backend.js';
-import { watch } from '../support/fixture.js';
+import { blackhole } from '../../../support/core/faulty-backend.js';
+import { watch } from '../../../support/core/fixture.js';
 import { Fleet, type Process } from './fleet.js';
 
 describe('the incident log', () => {

@@ -1,8 +1,8 @@
 import { hostname } from 'node:os';
 import { LockBackendError, type LockBackend, Locker, LockOptionsError } from '../../../../lib/core/index.js';
 import { getSlotKey, SLOT_COUNT_KEY } from '../../../../lib/core/operations/record-keys.js';
-import { appliedButFails, delayReply, fails } from '../support/faulty-backend.js';
-import { watch } from '../support/fixture.js';
+import { appliedButFails, delayReply, fails } from '../../../support/core/faulty-backend.js';
+import { watch } from '../../../support/core/fixture.js';
 import { Fleet, type Process, VISIBLE_MS } from './fleet.js';
 
 describe('list() and inspect()', () => {

@@ -1,6 +1,6 @@
 import { every } from '../../../../lib/core/index.js';
 import { getCatalogueKey } from '../../../../lib/core/operations/record-keys.js';
-import { fails } from '../support/faulty-backend.js';
+import { fails } from '../../../support/core/faulty-backend.js';
 import { Fleet, type Process } from './fleet.js';
 
 const MINUTE = every(60_000);

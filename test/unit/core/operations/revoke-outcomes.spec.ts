@@ -1,6 +1,6 @@
 import type { CallOptions } from '../../../../lib/core/index.js';
-import { delayRequest } from '../support/faulty-backend.js';
-import { gate, watch } from '../support/fixture.js';
+import { delayRequest } from '../../../support/core/faulty-backend.js';
+import { gate, watch } from '../../../support/core/fixture.js';
 import { Fleet, type Process, VISIBLE_MS } from './fleet.js';
 
 let fleet: Fleet;

@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { every, LockBackendError, Locker, LockOptionsError, LockUsageError } from '../../../../lib/core/index.js';
 import { getProbe } from '../../../../lib/core/locker-probe.js';
-import { appliedButFails, delayRequest, fails } from '../support/faulty-backend.js';
-import { watch } from '../support/fixture.js';
+import { allowWarnings } from '../../../support/allow-warnings.js';
+import { appliedButFails, delayRequest, fails } from '../../../support/core/faulty-backend.js';
+import { watch } from '../../../support/core/fixture.js';
 import { SessionBackend } from '../support/session-backend.js';
 import { Fleet, type Process, VISIBLE_MS } from './fleet.js';
-import { allowWarnings } from '../../../support/allow-warnings.js';
 
 allowWarnings(/^NESTJS_LOCKED_REENTRANCY .* does not seem to wait/);
 

@@ -1,5 +1,5 @@
 import type { AcquireRequest, Hold, HoldWatcher } from '../../../../lib/core/contract/backend.js';
-import { FaultyBackend } from './faulty-backend.js';
+import { FaultyBackend } from '../../../support/core/faulty-backend.js';
 
 /** A backend whose holds last as long as its session. Holds are not renewed: the test moves `deadline` instead. */
 export class SessionBackend extends FaultyBackend {

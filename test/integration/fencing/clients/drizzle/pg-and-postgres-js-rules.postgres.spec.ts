@@ -1,5 +1,5 @@
-import { describeFencedTransaction } from '../rules/describe-fenced-transaction.js';
-import { registeredClient, useSqlDatabase } from '../rules/sql.fixture.js';
+import { describeFencedTransaction } from '../../../../support/fencing/rules/describe-fenced-transaction.js';
+import { registeredClient, useSqlDatabase } from '../../../../support/fencing/rules/sql.fixture.js';
 
 const database = useSqlDatabase('postgres');
 

@@ -1,4 +1,4 @@
-import { describeFencedTransaction } from '../rules/describe-fenced-transaction.js';
-import { registeredClient, useSqlDatabase } from '../rules/sql.fixture.js';
+import { describeFencedTransaction } from '../../../../support/fencing/rules/describe-fenced-transaction.js';
+import { registeredClient, useSqlDatabase } from '../../../../support/fencing/rules/sql.fixture.js';
 
 describeFencedTransaction(registeredClient('Knex', useSqlDatabase('postgres')));

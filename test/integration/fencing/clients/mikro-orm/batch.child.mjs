@@ -1,7 +1,7 @@
 // Calls a method with `batch` from requests whose managers differ, and prints what each scenario has observed.
 import { NestFactory } from '@nestjs/core';
 import { Locked, LockModule, memory } from 'nestjs-locked';
-import { importFrom, openClient } from '../open-client.mjs';
+import { importFrom, openClient } from '../../../../support/fencing/open-client.mjs';
 
 const [name, url, ...scenarios] = process.argv.slice(2);
 const client = await openClient(name, url, 2);

@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { importFrom } from '../open-client.mjs';
+import { importFrom } from '../../../../support/fencing/open-client.mjs';
 
 const { url, folder, build } = JSON.parse(process.argv[2]);
 const importBuilt = (path) => import(pathToFileURL(resolve(build, path)).href);

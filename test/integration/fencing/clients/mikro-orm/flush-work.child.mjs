@@ -2,11 +2,11 @@
 // Prints how many function calls a fenced transaction with a joined method adds to `em.transactional()`, for each
 // program and number of rows. V8's coverage counts the calls in MikroORM's core and in our client for it.
 import { Session } from 'node:inspector/promises';
-import { openLibrary } from './library.fixture.mjs';
+import { openLibrary } from '../../../../support/fencing/mikro-orm/library.fixture.mjs';
 
 const COUNTED_FILES = /@mikro-orm\/core\/|\/lib\/fencing\/clients\/mikro-orm\//;
 
-/** @type {import('./library.fixture.mjs').Options & { programs: (keyof typeof PROGRAMS)[], sizes: number[] }} */
+/** @type {import('../../../../support/fencing/mikro-orm/library.fixture.mjs').Options & { programs: (keyof typeof PROGRAMS)[], sizes: number[] }} */
 const options = JSON.parse(process.argv[2] ?? '');
 const session = new Session();
 session.connect();

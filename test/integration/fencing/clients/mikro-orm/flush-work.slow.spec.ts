@@ -1,6 +1,6 @@
+import { installForChild, useBank } from '../../../../support/fencing/bank.fixture.js';
 import { runNode } from '../../../../support/processes/run-node.js';
 import { IS_FULL_RUN } from '../../../../support/rounds.js';
-import { installForChild, useBank } from '../bank.fixture.js';
 
 const SCRIPT = 'test/integration/fencing/clients/mikro-orm/flush-work.child.mjs';
 const BUILD = process.env['DIFFERENTIAL_BUILD'] ?? '.';

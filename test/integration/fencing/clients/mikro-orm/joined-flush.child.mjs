@@ -2,7 +2,7 @@
 import { Locked, LockModule, memory } from 'nestjs-locked';
 import { mikroOrmTransactions } from 'nestjs-locked/fencing';
 import { NestFactory } from '@nestjs/core';
-import { importFrom } from '../open-client.mjs';
+import { importFrom } from '../../../../support/fencing/open-client.mjs';
 
 const [url, folder] = process.argv.slice(2);
 const { EntitySchema, MikroORM } = await importFrom(folder, '@mikro-orm/postgresql');

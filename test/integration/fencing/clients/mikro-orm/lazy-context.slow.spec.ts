@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { type EntityManager, EntitySchema, MikroORM } from '@mikro-orm/postgresql';
 import { memory } from 'nestjs-locked';
 import { mikroOrmTransactions } from 'nestjs-locked/fencing';
-import { boot } from '../../../nest/support.js';
+import { boot } from '../../../../support/nest/application.js';
 
 it("keeps a `context` function working that forks the request's manager at its first use", async () => {
   const requests = new AsyncLocalStorage<{ em?: EntityManager }>();

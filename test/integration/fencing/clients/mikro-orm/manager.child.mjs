@@ -3,7 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import { Locker } from 'nestjs-locked/core';
 import { fencedTransaction, mikroOrmTransactions } from 'nestjs-locked/fencing';
 import { memory } from 'nestjs-locked/memory';
-import { openClient } from '../open-client.mjs';
+import { openClient } from '../../../../support/fencing/open-client.mjs';
 
 const [name, url, ...scenarios] = process.argv.slice(2);
 const client = await openClient(name, url, 1);

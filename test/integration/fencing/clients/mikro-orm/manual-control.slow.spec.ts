@@ -1,8 +1,8 @@
 import type { EntityManager } from '@mikro-orm/core';
 import { fencedTransaction } from '../../../../../lib/fencing/index.js';
-import { createLocker } from '../../leases.fixture.js';
-import { ENGINES, useBank } from '../bank.fixture.js';
-import { type OpenClient, openClient } from '../open-client.mjs';
+import { ENGINES, useBank } from '../../../../support/fencing/bank.fixture.js';
+import { createLocker } from '../../../../support/fencing/leases.fixture.js';
+import { type OpenClient, openClient } from '../../../../support/fencing/open-client.mjs';
 
 const CANNOT_COMMIT = { code: 'LOCK_USAGE', message: expect.stringContaining('cannot commit') };
 const EMPTY = 'UPDATE accounts SET balance = 0';

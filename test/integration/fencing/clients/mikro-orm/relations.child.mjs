@@ -3,7 +3,7 @@
 import { NestFactory } from '@nestjs/core';
 import { LockModule, LockService, memory } from 'nestjs-locked';
 import { fencedTransaction, mikroOrmTransactions } from 'nestjs-locked/fencing';
-import { importFrom } from '../open-client.mjs';
+import { importFrom } from '../../../../support/fencing/open-client.mjs';
 
 const [clientUrl, folder] = process.argv.slice(2);
 const { EntitySchema, MikroORM, RequestContext } = await importFrom(folder, '@mikro-orm/postgresql');

@@ -3,7 +3,7 @@ import { Inject, Injectable, Scope } from '@nestjs/common';
 import { ContextIdFactory, LazyModuleLoader, NestFactory } from '@nestjs/core';
 import { Locked, LockModule, LockService, memory } from 'nestjs-locked';
 import { currentTransaction, fencedTransaction, mikroOrmTransactions } from 'nestjs-locked/fencing';
-import { importFrom } from '../open-client.mjs';
+import { importFrom } from '../../../../support/fencing/open-client.mjs';
 
 const [clientUrl, folder, setup, ...names] = process.argv.slice(2);
 const { EntitySchema, PostgreSqlDriver, RequestContext } = await importFrom(folder, '@mikro-orm/postgresql');

@@ -4,9 +4,9 @@ import * as fencing from '../../../../../lib/fencing/index.js';
 import { fencedTransaction } from '../../../../../lib/fencing/clients/mongodb/fenced.transaction.js';
 import { afterCommit } from '../../../../../lib/index.js';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
-import { MongodbReplicaSet } from '../../../../support/servers/mongodb-replica-set.js';
-import { Gate } from '../../../nest/gate.js';
+import { Gate } from '../../../../support/gate.js';
 import { refusalOf } from '../../../../support/refusal-of.js';
+import { MongodbReplicaSet } from '../../../../support/servers/mongodb-replica-set.js';
 import { type Stock, useFencing } from './fencing.fixture.js';
 
 const BAD_VALUE = 2;

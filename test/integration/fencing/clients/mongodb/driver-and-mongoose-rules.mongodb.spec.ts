@@ -1,5 +1,5 @@
-import { describeFencedTransaction } from '../rules/describe-fenced-transaction.js';
-import { driverClient, mongooseClient, useMongodbDatabase } from './rules.fixture.js';
+import { describeFencedTransaction } from '../../../../support/fencing/rules/describe-fenced-transaction.js';
+import { driverClient, mongooseClient, useMongodbDatabase } from '../../../../support/fencing/rules/mongodb.fixture.js';
 
 const database = useMongodbDatabase();
 

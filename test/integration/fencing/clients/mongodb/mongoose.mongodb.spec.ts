@@ -4,11 +4,11 @@ import { EventEmitter2, EventEmitterModule } from '@nestjs/event-emitter';
 import { type ClientSession, type Connection, mongo, Schema } from 'mongoose';
 import { afterCommit, Locked, memory } from 'nestjs-locked';
 import { clsTransactions, currentTransaction, fencedTransaction, mongooseTransactions } from 'nestjs-locked/fencing';
+import { allowRequireOfNest } from '../../../../support/fencing/bank.fixture.js';
+import { Gate } from '../../../../support/gate.js';
+import { boot } from '../../../../support/nest/application.js';
 import { MongodbReplicaSet } from '../../../../support/servers/mongodb-replica-set.js';
-import { Gate } from '../../../nest/gate.js';
-import { boot } from '../../../nest/support.js';
 import { useFencing } from './fencing.fixture.js';
-import { allowRequireOfNest } from '../bank.fixture.js';
 
 @Injectable()
 class Shop {

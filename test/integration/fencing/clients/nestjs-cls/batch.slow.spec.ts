@@ -1,8 +1,8 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { Locked, memory } from 'nestjs-locked';
-import { boot } from '../../../nest/support.js';
-import { useBank } from '../bank.fixture.js';
-import { openClient } from '../open-client.mjs';
+import { useBank } from '../../../../support/fencing/bank.fixture.js';
+import { openClient } from '../../../../support/fencing/open-client.mjs';
+import { boot } from '../../../../support/nest/application.js';
 
 const bank = useBank('postgres');
 

@@ -1,6 +1,6 @@
 import { Module } from '@nestjs/common';
 import type { DataSource, EntityManager } from 'typeorm';
-import { boot } from '../../../nest/support.js';
+import { boot } from '../../../../support/nest/application.js';
 
 @Module({})
 class DatabaseModule {}

@@ -1,11 +1,11 @@
 import type { AnyTransactionClient } from 'nestjs-locked/fencing';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
-import { boot } from '../../../nest/support.js';
+import { boot } from '../../../../support/nest/application.js';
 import { memory } from 'nestjs-locked';
-import type { useBank } from '../bank.fixture.js';
+import type { useBank } from '../../../../support/fencing/bank.fixture.js';
+import { createHost } from '../../../../support/fencing/open-client.mjs';
+import { defineService } from '../../../../support/fencing/rules/method.rules.js';
 import { DECLINED, UNCHANGED } from '../describe-joining.js';
-import { createHost } from '../open-client.mjs';
-import { defineService } from '../rules/method.rules.js';
 
 interface Subject<Client> {
   readonly client: Client;

@@ -4,10 +4,10 @@ import { EventEmitter2, EventEmitterModule } from '@nestjs/event-emitter';
 import { detached, Locked, LockService, memory } from 'nestjs-locked';
 import { allowWarnings } from '../../../../support/allow-warnings.js';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
-import { Gate } from '../../../nest/gate.js';
-import { boot } from '../../../nest/support.js';
-import { allowRequireOfNest, listClients, useBank } from '../bank.fixture.js';
-import { type OpenClient, openClient } from '../open-client.mjs';
+import { allowRequireOfNest, listClients, useBank } from '../../../../support/fencing/bank.fixture.js';
+import { type OpenClient, openClient } from '../../../../support/fencing/open-client.mjs';
+import { Gate } from '../../../../support/gate.js';
+import { boot } from '../../../../support/nest/application.js';
 
 // The handler on another key starts while a fenced transaction is open.
 allowWarnings(/acquires its lock inside a transaction/);

@@ -1,7 +1,7 @@
 import { drizzle } from 'drizzle-orm/node-postgres';
 import { joinTransactions, pgTransactions } from 'nestjs-locked/fencing';
 import pg from 'pg';
-import { useBank } from '../bank.fixture.js';
+import { useBank } from '../../../../support/fencing/bank.fixture.js';
 import { describeJoinedHost } from './describe-joined-host.js';
 
 const bank = useBank('postgres');

@@ -3,8 +3,8 @@ import { type INestApplicationContext, Injectable, Logger } from '@nestjs/common
 import { DataSource, type EntityManager } from 'typeorm';
 import { Locked, type LockModuleOptions, memory } from 'nestjs-locked';
 import { clsTransactions, type TransactionClient } from 'nestjs-locked/fencing';
-import { boot } from '../../../nest/support.js';
-import { useBank } from '../bank.fixture.js';
+import { useBank } from '../../../../support/fencing/bank.fixture.js';
+import { boot } from '../../../../support/nest/application.js';
 import { createTypeOrmHost } from './cls.fixture.js';
 
 @Injectable()

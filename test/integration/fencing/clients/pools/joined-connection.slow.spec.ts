@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import { currentTransaction, joinTransactions, pgTransactions } from 'nestjs-locked/fencing';
 import pg from 'pg';
+import { useBank } from '../../../../support/fencing/bank.fixture.js';
 import { pollUntil } from '../../../../support/timing/poll-until.js';
-import { useBank } from '../bank.fixture.js';
 import { DECLINED, UNCHANGED, useService } from '../describe-joining.js';
 
 /** The order of two such updates shows in the balance. */

@@ -16,7 +16,7 @@ import {
 import { postgres } from 'nestjs-locked/postgres';
 import pg from 'pg';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
-import { useBank } from '../bank.fixture.js';
+import { useBank } from '../../../../support/fencing/bank.fixture.js';
 import { DECLINED, describeJoining, type JoinedClient, UNCHANGED, useService } from '../describe-joining.js';
 
 const ADD = 'UPDATE accounts SET balance = balance + 1 WHERE id = $1';

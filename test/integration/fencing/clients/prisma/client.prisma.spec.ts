@@ -3,11 +3,11 @@ import { jest } from '@jest/globals';
 import { fencedTransaction, prismaTransactions } from '../../../../../lib/fencing/index.js';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
 import { withSql } from '../../../../support/clients/with-sql.js';
+import { ENGINES, installClient, useBank } from '../../../../support/fencing/bank.fixture.js';
+import { createLocker } from '../../../../support/fencing/leases.fixture.js';
+import { type OpenClient, openClient } from '../../../../support/fencing/open-client.mjs';
 import { runNode } from '../../../../support/processes/run-node.js';
 import { startPostgres } from '../../../../support/servers/sql-server.js';
-import { createLocker } from '../../leases.fixture.js';
-import { ENGINES, installClient, useBank } from '../bank.fixture.js';
-import { type OpenClient, openClient } from '../open-client.mjs';
 
 interface Operation {
   readonly args: object;

@@ -2,8 +2,8 @@
 import { resolve } from 'node:path';
 import { jest } from '@jest/globals';
 import { fencedTransaction, joinTransactions, prismaTransactions } from 'nestjs-locked/fencing';
-import { createLocker } from '../../leases.fixture.js';
-import { useBank } from '../bank.fixture.js';
+import { useBank } from '../../../../support/fencing/bank.fixture.js';
+import { createLocker } from '../../../../support/fencing/leases.fixture.js';
 import { UNCHANGED } from '../describe-joining.js';
 import {
   add,

@@ -1,7 +1,7 @@
 import { prismaTransactions } from 'nestjs-locked/fencing';
-import { useBank } from '../bank.fixture.js';
+import { useBank } from '../../../../support/fencing/bank.fixture.js';
+import { importTool } from '../../../../support/fencing/open-client.mjs';
 import { describeJoinedHost } from '../nestjs-cls/describe-joined-host.js';
-import { importTool } from '../open-client.mjs';
 import { add, usePrisma } from './joined.fixture.js';
 
 const bank = useBank('postgres');

@@ -2,9 +2,9 @@ import { jest } from '@jest/globals';
 import { createObserveModule } from '@nestjs/observe';
 import { currentTransaction, fencedTransaction, joinTransactions, prismaTransactions } from 'nestjs-locked/fencing';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
-import { installClient, useBank } from '../bank.fixture.js';
+import { installClient, useBank } from '../../../../support/fencing/bank.fixture.js';
+import { importTool } from '../../../../support/fencing/open-client.mjs';
 import { DECLINED, describeJoining, UNCHANGED } from '../describe-joining.js';
-import { importTool } from '../open-client.mjs';
 
 type Query = Promise<{ balance: number }> & { orders(): Promise<unknown> };
 type Model = Record<'update' | 'create' | 'findUnique' | 'deposit', (args: object) => Query>;

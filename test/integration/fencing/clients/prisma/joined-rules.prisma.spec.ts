@@ -4,8 +4,8 @@ import { setImmediate } from 'node:timers/promises';
 import { detached } from 'nestjs-locked';
 import { currentTransaction, fencedTransaction, prismaTransactions } from 'nestjs-locked/fencing';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
-import { createLocker } from '../../leases.fixture.js';
-import { useBank } from '../bank.fixture.js';
+import { useBank } from '../../../../support/fencing/bank.fixture.js';
+import { createLocker } from '../../../../support/fencing/leases.fixture.js';
 import { DECLINED, UNCHANGED } from '../describe-joining.js';
 import {
   add,

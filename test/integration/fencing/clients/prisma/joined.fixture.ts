@@ -1,9 +1,9 @@
 import { AsyncResource } from 'node:async_hooks';
 import { fencedTransaction, joinTransactions, prismaTransactions } from 'nestjs-locked/fencing';
-import { createLocker } from '../../leases.fixture.js';
-import { installClient } from '../bank.fixture.js';
+import { installClient } from '../../../../support/fencing/bank.fixture.js';
+import { createLocker } from '../../../../support/fencing/leases.fixture.js';
+import { importTool } from '../../../../support/fencing/open-client.mjs';
 import { DECLINED } from '../describe-joining.js';
-import { importTool } from '../open-client.mjs';
 
 export type Model = Record<
   'update' | 'delete' | 'create' | 'findUniqueOrThrow',

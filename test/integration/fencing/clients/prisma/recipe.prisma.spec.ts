@@ -3,10 +3,10 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { cp, symlink } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { pack, type Packed, runNpm } from '../../../../package/packed.js';
+import { installClient, useBank } from '../../../../support/fencing/bank.fixture.js';
+import { pack, type Packed, runNpm } from '../../../../support/package/packed.js';
 import { runNode } from '../../../../support/processes/run-node.js';
 import { type Server, startServer } from '../../../../support/servers/start-server.js';
-import { installClient, useBank } from '../bank.fixture.js';
 
 const APPS = [
   ['Prisma 7', 'prisma'],

@@ -1,7 +1,7 @@
+import { installClient } from '../../../../support/fencing/bank.fixture.js';
+import { describeFencedTransaction } from '../../../../support/fencing/rules/describe-fenced-transaction.js';
+import { registeredClient, useSqlDatabase } from '../../../../support/fencing/rules/sql.fixture.js';
 import { IS_FULL_RUN } from '../../../../support/rounds.js';
-import { installClient } from '../bank.fixture.js';
-import { describeFencedTransaction } from '../rules/describe-fenced-transaction.js';
-import { registeredClient, useSqlDatabase } from '../rules/sql.fixture.js';
 
 const database = useSqlDatabase('postgres');
 

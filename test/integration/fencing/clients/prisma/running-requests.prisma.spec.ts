@@ -1,6 +1,6 @@
 // A nested write of Prisma has several statements. None may follow the end of its transaction.
 import { withSql } from '../../../../support/clients/with-sql.js';
-import { ENGINES, useBank } from '../bank.fixture.js';
+import { ENGINES, useBank } from '../../../../support/fencing/bank.fixture.js';
 import { DECLINED, UNCHANGED } from '../describe-joining.js';
 import { ORDERS, type Prisma, type PrismaClass, run, usePrisma } from './joined.fixture.js';
 

@@ -2,7 +2,7 @@
 import { Locker } from 'nestjs-locked/core';
 import { fencedTransaction } from 'nestjs-locked/fencing';
 import { memory } from 'nestjs-locked/memory';
-import { openClient } from '../open-client.mjs';
+import { openClient } from '../../../../support/fencing/open-client.mjs';
 
 const { transactions, close } = await openClient('Prisma', process.argv[2], 1);
 const lease = await new Locker(memory({ singleProcess: true })).acquire('key');

@@ -1,10 +1,10 @@
 import { fencedTransaction, joinTransactions, prismaTransactions } from 'nestjs-locked/fencing';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
+import { installClient, useBank } from '../../../../support/fencing/bank.fixture.js';
+import { createLocker } from '../../../../support/fencing/leases.fixture.js';
+import { importTool } from '../../../../support/fencing/open-client.mjs';
 import { caught, decline } from '../../../../support/fixtures/unit-of-work.fixture.js';
 import { refusalOf } from '../../../../support/refusal-of.js';
-import { installClient, useBank } from '../bank.fixture.js';
-import { importTool } from '../open-client.mjs';
-import { createLocker } from '../../leases.fixture.js';
 
 interface Prisma {
   readonly account: Record<'update' | 'count', (args?: object) => Promise<unknown>>;

@@ -1,5 +1,5 @@
 import { jest } from '@jest/globals';
-import { useBank } from '../bank.fixture.js';
+import { useBank } from '../../../../support/fencing/bank.fixture.js';
 import { add, type Prisma, type PrismaClass, run, usePrisma, VERSIONS } from './joined.fixture.js';
 
 const bank = useBank('postgres');

@@ -1,9 +1,9 @@
 import { fencedTransaction, prismaTransactions } from '../../../../../lib/fencing/index.js';
+import { ENGINES, useBank } from '../../../../support/fencing/bank.fixture.js';
+import { createLocker } from '../../../../support/fencing/leases.fixture.js';
+import { type OpenClient, openClient } from '../../../../support/fencing/open-client.mjs';
+import { Gate } from '../../../../support/gate.js';
 import { IS_FULL_RUN } from '../../../../support/rounds.js';
-import { Gate } from '../../../nest/gate.js';
-import { createLocker } from '../../leases.fixture.js';
-import { ENGINES, useBank } from '../bank.fixture.js';
-import { type OpenClient, openClient } from '../open-client.mjs';
 
 interface Tx {
   readonly account: { findMany(): Promise<unknown>; updateMany(args: object): Promise<unknown> };

@@ -1,4 +1,4 @@
-import { installClient, useBank } from '../bank.fixture.js';
+import { installClient, useBank } from '../../../../support/fencing/bank.fixture.js';
 import { countStoredWrites, TABLES } from '../unchanged-body.js';
 
 const bank = useBank('postgres', TABLES);

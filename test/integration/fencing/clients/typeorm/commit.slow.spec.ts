@@ -5,8 +5,15 @@ import type { DataSource, EntityManager, EntitySubscriberInterface } from 'typeo
 import { fencedTransaction } from '../../../../../lib/backends/typeorm/index.js';
 import { currentLease } from '../../../../../lib/core/index.js';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
-import { Gate } from '../../../nest/gate.js';
-import { createLocker, createStock, FencingFixture, FIXTURE_ENGINES, readSold, sell } from '../../fencing.fixture.js';
+import {
+  createLocker,
+  createStock,
+  FencingFixture,
+  FIXTURE_ENGINES,
+  readSold,
+  sell,
+} from '../../../../support/fencing/fencing.fixture.js';
+import { Gate } from '../../../../support/gate.js';
 
 const warnings = captureWarnings();
 

@@ -5,8 +5,15 @@ import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { fencedTransaction, plainTransaction } from '../../../../../lib/backends/typeorm/index.js';
 import { detached } from '../../../../../lib/core/index.js';
 import { createEngineAdapter } from '../../../../../lib/fencing/clients/typeorm/engine.adapter.js';
-import { Gate } from '../../../nest/gate.js';
-import { createLocker, createStock, FencingFixture, readFences, readSold, sell } from '../../fencing.fixture.js';
+import {
+  createLocker,
+  createStock,
+  FencingFixture,
+  readFences,
+  readSold,
+  sell,
+} from '../../../../support/fencing/fencing.fixture.js';
+import { Gate } from '../../../../support/gate.js';
 
 type Work = (manager: EntityManager) => Promise<unknown>;
 

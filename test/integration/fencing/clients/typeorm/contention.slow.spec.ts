@@ -3,8 +3,14 @@ import { inspect } from 'node:util';
 import type { DataSource, Logger } from 'typeorm';
 import { fencedTransaction } from '../../../../../lib/backends/typeorm/index.js';
 import { guard } from '../../../../../lib/fencing/index.js';
+import {
+  FencingFixture,
+  createLocker,
+  sell,
+  readSold,
+  createStock,
+} from '../../../../support/fencing/fencing.fixture.js';
 import { rounds } from '../../../../support/rounds.js';
-import { FencingFixture, createLocker, sell, readSold, createStock } from '../../fencing.fixture.js';
 
 const silentLogger: Logger = {
   logQuery: () => undefined,

@@ -7,7 +7,7 @@ import { ClsModule } from 'nestjs-cls';
 import { afterCommit, Locked, LockModule, LockService, memory } from 'nestjs-locked';
 import { bindLocks } from 'nestjs-locked/testing';
 import { DataSource, EntitySchema } from 'typeorm';
-import { importFrom } from '../open-client.mjs';
+import { importFrom } from '../../../../support/fencing/open-client.mjs';
 
 const [library, url, mode, placement] = process.argv.slice(2);
 const Account = new EntitySchema({

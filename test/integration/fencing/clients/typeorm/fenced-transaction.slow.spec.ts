@@ -1,5 +1,5 @@
-import { LockBackendError, StaleTokenError } from '../../../../../lib/core/index.js';
 import { fencedTransaction, type Isolation } from '../../../../../lib/backends/typeorm/index.js';
+import { LockBackendError, StaleTokenError } from '../../../../../lib/core/index.js';
 import type { DataSource } from 'typeorm';
 import {
   FencingFixture,
@@ -10,7 +10,7 @@ import {
   readSold,
   createStock,
   FIXTURE_ENGINES,
-} from '../../fencing.fixture.js';
+} from '../../../../support/fencing/fencing.fixture.js';
 
 const LEVELS: readonly (Isolation | undefined)[] = [undefined, 'READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE'];
 

@@ -1,7 +1,7 @@
 import { DataSource } from 'typeorm';
 import { fencedUpdate } from '../../../../../lib/backends/typeorm/index.js';
 import { StaleTokenError } from '../../../../../lib/core/index.js';
-import { FencingFixture, acquireOlderAndNewer, Stock } from '../../fencing.fixture.js';
+import { FencingFixture, acquireOlderAndNewer, Stock } from '../../../../support/fencing/fencing.fixture.js';
 
 /** Simulates a lagging replica with a second server that receives no updates. */
 describe.each(['postgres', 'mariadb'] as const)('fencedUpdate on %s with a lagging replica', (engine) => {

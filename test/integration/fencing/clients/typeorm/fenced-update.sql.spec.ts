@@ -1,6 +1,7 @@
 import { type DataSource, EntitySchema, In, MoreThan } from 'typeorm';
 import { fencedUpdate, plainTransaction } from '../../../../../lib/backends/typeorm/index.js';
 import { currentLease, LockUsageError, StaleTokenError } from '../../../../../lib/core/index.js';
+import { captureWarnings } from '../../../../support/capture-warnings.js';
 import {
   FencingFixture,
   createLocker,
@@ -9,8 +10,7 @@ import {
   createStock,
   FIXTURE_ENGINES,
   Stock,
-} from '../../fencing.fixture.js';
-import { captureWarnings } from '../../../../support/capture-warnings.js';
+} from '../../../../support/fencing/fencing.fixture.js';
 
 describe.each(FIXTURE_ENGINES)('fencedUpdate on %s', (engine) => {
   let fixture: FencingFixture;

@@ -3,9 +3,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { INestApplicationContext } from '@nestjs/common';
 import { memory } from 'nestjs-locked';
 import { DataSource } from 'typeorm';
-import { boot } from '../../../nest/support.js';
-import { useBank } from '../bank.fixture.js';
-import { defineService } from '../rules/method.rules.js';
+import { useBank } from '../../../../support/fencing/bank.fixture.js';
+import { defineService } from '../../../../support/fencing/rules/method.rules.js';
+import { boot } from '../../../../support/nest/application.js';
 
 describe.each(['postgres', 'mariadb'] as const)('parts that wait for their turn on %s', (type) => {
   const bank = useBank(type);

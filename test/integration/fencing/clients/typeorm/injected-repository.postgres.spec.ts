@@ -6,8 +6,8 @@ import { Locked, memory } from 'nestjs-locked';
 import { bindLocks } from 'nestjs-locked/testing';
 import { allowWarnings } from '../../../../support/allow-warnings.js';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
-import { createStock, FencingFixture, readSold, Stock } from '../../fencing.fixture.js';
-import { boot } from '../../../nest/support.js';
+import { createStock, FencingFixture, readSold, Stock } from '../../../../support/fencing/fencing.fixture.js';
+import { boot } from '../../../../support/nest/application.js';
 
 @Injectable()
 class Shop {

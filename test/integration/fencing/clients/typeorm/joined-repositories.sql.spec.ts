@@ -7,18 +7,16 @@ import {
   type QueryRunner,
   type Repository,
 } from 'typeorm';
+import { memory } from '../../../../../lib/backends/memory/index.js';
 import {
   currentTransaction,
   fencedTransaction,
   fencedUpdate,
   plainTransaction,
 } from '../../../../../lib/backends/typeorm/index.js';
-import { memory } from '../../../../../lib/backends/memory/index.js';
 import { detached, Locker, LockUsageError, StaleTokenError } from '../../../../../lib/core/index.js';
 import { runAsSeparateCaller } from '../../../../../lib/core/lease/current-lease.js';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
-import { pollUntil } from '../../../../support/timing/poll-until.js';
-import { Gate } from '../../../nest/gate.js';
 import {
   acquireOlderAndNewer,
   createLocker,
@@ -27,7 +25,9 @@ import {
   FIXTURE_ENGINES,
   readSold,
   Stock,
-} from '../../fencing.fixture.js';
+} from '../../../../support/fencing/fencing.fixture.js';
+import { Gate } from '../../../../support/gate.js';
+import { pollUntil } from '../../../../support/timing/poll-until.js';
 
 class Item extends BaseEntity {
   id!: number;

@@ -1,7 +1,7 @@
 import type { DataSource, EntitySubscriberInterface, QueryRunner } from 'typeorm';
 import { jest } from '@jest/globals';
 import { fencedTransaction } from '../../../../../lib/backends/typeorm/index.js';
-import { createLocker, FencingFixture, FIXTURE_ENGINES, Stock } from '../../fencing.fixture.js';
+import { createLocker, FencingFixture, FIXTURE_ENGINES, Stock } from '../../../../support/fencing/fencing.fixture.js';
 
 const decline = () => Promise.reject(new Error('declined'));
 

@@ -11,8 +11,8 @@ import { currentLease, Locked, LockService, memory } from 'nestjs-locked';
 import { currentTransaction, fencedTransaction, plainTransaction } from 'nestjs-locked/typeorm';
 import { fenceTableDdl } from 'nestjs-locked/fencing';
 import { runAsSeparateCaller } from '../../../../../lib/core/lease/current-lease.js';
-import { boot, getResultOrCode } from '../../../nest/support.js';
 import { sqliteDriver } from '../../../../support/clients/sqlite-engines.js';
+import { boot, getResultOrCode } from '../../../../support/nest/application.js';
 
 @Injectable()
 class Shop {

@@ -7,7 +7,14 @@ import {
   plainTransaction,
 } from '../../../../../lib/backends/typeorm/index.js';
 import { detached, type Lease, LockUsageError } from '../../../../../lib/core/index.js';
-import { FencingFixture, createLocker, sell, readSold, createStock, FIXTURE_ENGINES } from '../../fencing.fixture.js';
+import {
+  FencingFixture,
+  createLocker,
+  sell,
+  readSold,
+  createStock,
+  FIXTURE_ENGINES,
+} from '../../../../support/fencing/fencing.fixture.js';
 
 describe.each(FIXTURE_ENGINES)('nested transactions on %s', (engine) => {
   let fixture: FencingFixture;

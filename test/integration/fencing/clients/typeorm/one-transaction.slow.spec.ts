@@ -3,7 +3,7 @@ import { Test, type TestingModule } from '@nestjs/testing';
 import { TypeOrmModule } from '@nestjs/typeorm';
 import { Locked, LockModule, memory } from 'nestjs-locked';
 import { DataSource } from 'typeorm';
-import { createStock, FencingFixture, readSold, Stock } from '../../fencing.fixture.js';
+import { createStock, FencingFixture, readSold, Stock } from '../../../../support/fencing/fencing.fixture.js';
 
 class Service {
   @Locked('stock', { transaction: true })

@@ -5,6 +5,7 @@ import type { INestApplicationContext } from '@nestjs/common';
 import { afterCommit, memory } from 'nestjs-locked';
 import { DataSource } from 'typeorm';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
+import { createStock, FencingFixture, readSold, Stock } from '../../../../support/fencing/fencing.fixture.js';
 import {
   type Bank,
   caught,
@@ -12,10 +13,9 @@ import {
   defineBank,
   type Work,
 } from '../../../../support/fixtures/unit-of-work.fixture.js';
+import { Gate } from '../../../../support/gate.js';
+import { boot } from '../../../../support/nest/application.js';
 import { refusalOf } from '../../../../support/refusal-of.js';
-import { Gate } from '../../../nest/gate.js';
-import { boot } from '../../../nest/support.js';
-import { createStock, FencingFixture, readSold, Stock } from '../../fencing.fixture.js';
 
 const warnings = captureWarnings();
 

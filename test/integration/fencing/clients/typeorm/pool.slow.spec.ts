@@ -3,8 +3,8 @@ import { jest } from '@jest/globals';
 import type { DataSource } from 'typeorm';
 import { fencedTransaction, plainTransaction } from '../../../../../lib/backends/typeorm/index.js';
 import { detached } from '../../../../../lib/core/index.js';
-import { Gate } from '../../../nest/gate.js';
-import { FencingFixture, createLocker, createStock } from '../../fencing.fixture.js';
+import { FencingFixture, createLocker, createStock } from '../../../../support/fencing/fencing.fixture.js';
+import { Gate } from '../../../../support/gate.js';
 
 /** One pool has a timeout, which also limits the time to connect. The other waits until `maxHold` ends the lease. */
 const POOLS = [

@@ -1,8 +1,8 @@
 import { fencedTransaction } from 'nestjs-locked/typeorm';
 import { DataSource, type EntitySubscriberInterface } from 'typeorm';
-import { createLocker } from '../../leases.fixture.js';
-import { useBank } from '../bank.fixture.js';
-import { decline, DECLINED, UNCHANGED } from '../rules/rule.js';
+import { useBank } from '../../../../support/fencing/bank.fixture.js';
+import { createLocker } from '../../../../support/fencing/leases.fixture.js';
+import { decline, DECLINED, UNCHANGED } from '../../../../support/fencing/rules/rule.js';
 
 describe.each([
   ['postgres', ['COMMIT', 'COMMIT; ROLLBACK', 'END']],

@@ -1,6 +1,13 @@
 import type { DataSource, Logger } from 'typeorm';
 import { fencedTransaction, plainTransaction } from '../../../../../lib/backends/typeorm/index.js';
-import { FencingFixture, createLocker, readFences, sell, createStock, FIXTURE_ENGINES } from '../../fencing.fixture.js';
+import {
+  FencingFixture,
+  createLocker,
+  readFences,
+  sell,
+  createStock,
+  FIXTURE_ENGINES,
+} from '../../../../support/fencing/fencing.fixture.js';
 
 /** Records the statements that TypeORM sends to the driver. These are all the round trips of a transaction. */
 class StatementRecorder implements Logger {

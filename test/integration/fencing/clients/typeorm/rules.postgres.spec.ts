@@ -1,6 +1,6 @@
-import { describeFencedTransaction } from '../rules/describe-fenced-transaction.js';
-import { useSqlDatabase } from '../rules/sql.fixture.js';
-import { typeOrmClients, useSqliteDatabase } from './rules.fixture.js';
+import { describeFencedTransaction } from '../../../../support/fencing/rules/describe-fenced-transaction.js';
+import { useSqlDatabase } from '../../../../support/fencing/rules/sql.fixture.js';
+import { typeOrmClients, useSqliteDatabase } from '../../../../support/fencing/rules/typeorm.fixture.js';
 
 describe('PostgreSQL:', () => {
   for (const client of typeOrmClients(useSqlDatabase('postgres'))) describeFencedTransaction(client);

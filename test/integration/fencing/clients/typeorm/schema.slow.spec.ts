@@ -5,7 +5,7 @@ import {
   type FenceRow,
   fencedTransaction,
 } from '../../../../../lib/backends/typeorm/index.js';
-import { FencingFixture, createLocker, FIXTURE_ENGINES } from '../../fencing.fixture.js';
+import { FencingFixture, createLocker, FIXTURE_ENGINES } from '../../../../support/fencing/fencing.fixture.js';
 
 class OtherName1767225600002 extends CreateFences1767225600001 {
   override readonly name = 'OtherName1767225600002';

@@ -2,7 +2,7 @@
 import type { DataSource, EntityManager } from 'typeorm';
 import { fencedTransaction, plainTransaction } from 'nestjs-locked/typeorm';
 import { SQLITE_DRIVER_NAMES } from '../../../../support/clients/sqlite-engines.js';
-import { createLocker, FencingFixture } from '../../fencing.fixture.js';
+import { createLocker, FencingFixture } from '../../../../support/fencing/fencing.fixture.js';
 
 type Work = (manager: EntityManager) => Promise<unknown>;
 

@@ -5,9 +5,9 @@ import type { DataSource } from 'typeorm';
 import * as typeorm from '../../../../../lib/backends/typeorm/index.js';
 import type { Lease } from '../../../../../lib/core/index.js';
 import { fencedTransaction, pgTransactions } from '../../../../../lib/fencing/index.js';
-import { acquireOlderAndNewer, createLocker } from '../../leases.fixture.js';
-import { useBank } from '../bank.fixture.js';
-import { requireTool, useOldTypeOrm } from './typeorm-0.3.fixture.js';
+import { useBank } from '../../../../support/fencing/bank.fixture.js';
+import { acquireOlderAndNewer, createLocker } from '../../../../support/fencing/leases.fixture.js';
+import { requireTool, useOldTypeOrm } from '../../../../support/fencing/typeorm-0.3.fixture.js';
 
 interface Queryable {
   query(sql: string): Promise<unknown>;

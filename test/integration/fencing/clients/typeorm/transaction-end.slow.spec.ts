@@ -2,10 +2,17 @@ import { jest } from '@jest/globals';
 import type { DataSource, EntityManager } from 'typeorm';
 import { memory } from '../../../../../lib/backends/memory/index.js';
 import { fencedTransaction, plainTransaction } from '../../../../../lib/backends/typeorm/index.js';
-import { systemClock } from '../../../../../lib/core/time/clock.js';
 import { Locker } from '../../../../../lib/core/index.js';
-import { Gate } from '../../../nest/gate.js';
-import { FencingFixture, createLocker, sell, readSold, createStock, FIXTURE_ENGINES } from '../../fencing.fixture.js';
+import { systemClock } from '../../../../../lib/core/time/clock.js';
+import {
+  FencingFixture,
+  createLocker,
+  sell,
+  readSold,
+  createStock,
+  FIXTURE_ENGINES,
+} from '../../../../support/fencing/fencing.fixture.js';
+import { Gate } from '../../../../support/gate.js';
 
 describe.each(FIXTURE_ENGINES)('the end of a transaction on %s', (engine) => {
   let fixture: FencingFixture;

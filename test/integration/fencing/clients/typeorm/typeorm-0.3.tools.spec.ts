@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import type { DataSource, EntityManager } from 'typeorm';
 import { fencedTransaction } from '../../../../../lib/backends/typeorm/index.js';
-import { createLocker } from '../../leases.fixture.js';
-import { useBank } from '../bank.fixture.js';
-import { requireTool, useOldTypeOrm } from './typeorm-0.3.fixture.js';
+import { useBank } from '../../../../support/fencing/bank.fixture.js';
+import { createLocker } from '../../../../support/fencing/leases.fixture.js';
+import { requireTool, useOldTypeOrm } from '../../../../support/fencing/typeorm-0.3.fixture.js';
 
 const WITHDRAW = 'UPDATE accounts SET balance = balance - 1';
 const open = useOldTypeOrm();

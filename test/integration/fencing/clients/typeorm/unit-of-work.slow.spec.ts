@@ -18,8 +18,8 @@ import { bindLocks } from 'nestjs-locked/testing';
 import { currentTransaction, fencedTransaction } from 'nestjs-locked/typeorm';
 import { DataSource, type EntityManager, type EntitySubscriberInterface, EntitySchema } from 'typeorm';
 import type { HeldLease } from '../../../../../lib/core/lease/held-lease.js';
-import { freePorts } from '../../../../../sample-app/demos/flash-sale/free-ports.js';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
+import { createStock, FencingFixture, readSold, Stock } from '../../../../support/fencing/fencing.fixture.js';
 import {
   type Bank,
   caught,
@@ -28,9 +28,9 @@ import {
   defineBank,
   type Work,
 } from '../../../../support/fixtures/unit-of-work.fixture.js';
-import { Gate } from '../../../nest/gate.js';
-import { boot } from '../../../nest/support.js';
-import { createStock, FencingFixture, readSold, Stock } from '../../fencing.fixture.js';
+import { freePorts } from '../../../../support/free-ports.js';
+import { Gate } from '../../../../support/gate.js';
+import { boot } from '../../../../support/nest/application.js';
 
 const Line = new EntitySchema<{ id: number; deletedAt?: Date | null }>({
   name: 'line',

@@ -3,9 +3,9 @@ import { DataSource } from 'typeorm';
 import { fencedTransaction } from '../../../../../lib/backends/typeorm/index.js';
 import { type Lease, StaleTokenError } from '../../../../../lib/core/index.js';
 import * as fencing from '../../../../../lib/fencing/index.js';
-import { Gate } from '../../../nest/gate.js';
-import { ENGINES, useBank } from '../bank.fixture.js';
-import { acquireOlderAndNewer, createLocker } from '../../leases.fixture.js';
+import { ENGINES, useBank } from '../../../../support/fencing/bank.fixture.js';
+import { acquireOlderAndNewer, createLocker } from '../../../../support/fencing/leases.fixture.js';
+import { Gate } from '../../../../support/gate.js';
 
 const idle = (): Promise<void> => Promise.resolve();
 

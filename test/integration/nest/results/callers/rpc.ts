@@ -4,7 +4,7 @@ import { Controller } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { ClientProxyFactory, GrpcMethod, type GrpcOptions, MessagePattern, Transport } from '@nestjs/microservices';
 import { lastValueFrom } from 'rxjs';
-import { freePorts } from '../../../../../sample-app/demos/flash-sale/free-ports.js';
+import { freePorts } from '../../../../support/free-ports.js';
 import type { Receipt } from '../account.js';
 import { APPLICATION_OPTIONS, createModule } from './application.js';
 import { type Caller, COMMON_KINDS } from './caller.js';

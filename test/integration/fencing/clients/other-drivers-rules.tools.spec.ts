@@ -1,0 +1,13 @@
+import { installClient } from '../../../support/fencing/bank.fixture.js';
+import { describeFencedTransaction } from '../../../support/fencing/rules/describe-fenced-transaction.js';
+import { registeredClient, useSqlDatabase } from '../../../support/fencing/rules/sql.fixture.js';
+
+beforeAll(() => installClient('clients'), 600_000);
+
+describe.each([
+  ['postgres', ['Kysely and postgres.js']],
+  ['mariadb', ['Knex and mariadb', 'Sequelize and mariadb']],
+] as const)('%s:', (engine, names) => {
+  const database = useSqlDatabase(engine);
+  for (const name of names) describeFencedTransaction(registeredClient(name, database));
+});

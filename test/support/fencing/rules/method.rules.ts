@@ -1,0 +1,93 @@
+import { setImmediate } from 'node:timers/promises';
+import { Locked } from 'nestjs-locked';
+import { createLocker } from '../leases.fixture.js';
+import { type Context, decline, DECLINED, ignoreErrors, type Rules, UNCHANGED } from './rule.js';
+
+let count = 0;
+
+/** Defines a service whose methods run their argument. Each has a new name, because a method warns only once. */
+export function defineService() {
+  class Service {
+    static {
+      Object.defineProperty(this, 'name', { value: `Service${++count}` });
+    }
+
+    @Locked(['a', 'b'], { transaction: true })
+    async outer(work: () => unknown): Promise<unknown> {
+      return await work();
+    }
+
+    /** Does not warn if its caller does not wait for it. */
+    @Locked('<0>', { transaction: true, reentrant: true })
+    async inner(_key: string, work: () => unknown): Promise<unknown> {
+      return await work();
+    }
+  }
+  return Service;
+}
+
+/** Calls two methods ten times each. Only `inner` uses its transaction, in its last call. */
+export async function callWithoutUse({ client, start }: Context): Promise<void> {
+  const service = await start(defineService());
+  for (let call = 1; call <= 10; call++) {
+    await service.outer(() => undefined);
+    await service.inner('a', () => call === 10 && client.read(1));
+  }
+}
+
+/** Makes two reentrant calls in a fenced transaction, and awaits only the first. */
+export async function callReentrantly({ client }: Context): Promise<void> {
+  const locker = createLocker();
+  const call = (method: string) => locker.using('account:1', { method }, () => setImmediate());
+  await locker.using('account:1', (lease) =>
+    client.transact(lease, async () => {
+      await call('Bank.awaited');
+      void call('Bank.unawaited');
+    }),
+  );
+  await locker.close();
+}
+
+/** Methods with `transaction: true`, and the calls inside them. */
+export const METHOD_RULES = {
+  'commits and rolls back a joined method with its caller': async ({ client, database, start }) => {
+    const service = await start(defineService());
+    const call = (id: number) => service.inner('a', () => client.write(id, 0));
+    await expect(service.outer(() => call(1).then(decline))).rejects.toBe(DECLINED);
+    expect(await service.outer(() => call(2).then(() => client.read(2)))).toBe(0);
+    expect(await database.balances()).toEqual([100, 0, 100]);
+  },
+
+  'rolls back if a joined method fails, even if its caller catches the error': async ({ client, database, start }) => {
+    const service = await start(defineService());
+    const call = service.outer(() => ignoreErrors(() => service.inner('a', () => client.write(1, 0).then(decline))));
+    await expect(call).rejects.toMatchObject({ code: 'LOCK_USAGE', cause: DECLINED });
+    expect(await database.balances()).toEqual(UNCHANGED);
+  },
+
+  'waits for a joined method that its caller has not awaited': async ({ client, database, start }) => {
+    const service = await start(defineService());
+    let inner: Promise<unknown> | undefined;
+    await service.outer(() => {
+      inner = service.inner('a', async () => {
+        for (const id of [1, 2, 3]) await client.write(id, 0);
+      });
+    });
+    expect(await database.balances()).toEqual([0, 0, 0]);
+    await inner;
+  },
+
+  'warns about a method only if it never uses its transaction': async (context) => {
+    await callWithoutUse(context);
+    const unused = /^NESTJS_LOCKED_FENCING Service\d+\.outer.* without using.*unsafe.*currentTransaction/;
+    expect(context.takeWarnings()).toEqual([expect.stringMatching(unused)]);
+  },
+} satisfies Rules;
+
+/** Calls without a transaction of their own inside a fenced one. */
+export const CALL_RULES = {
+  'warns about a reentrant call only if it is not awaited': async (context) => {
+    await callReentrantly(context);
+    expect(context.takeWarnings()).toEqual([expect.stringContaining('Bank.unawaited')]);
+  },
+} satisfies Rules;
