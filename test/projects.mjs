@@ -7,7 +7,8 @@
  * @property {string[]} [folders] a project without folders has the specs whose tag is its name
  * @property {string[]} [servers] servers that its specs only connect to: a URL, a local program or Docker will do
  * @property {string[]} [needs] local programs, downloads and folders of `tools/`. Its specs may kill these servers
- * @property {string[]} [fullRunNeeds] what a full run needs in addition
+ * @property {string[]} [fullRunNeeds] what the additional cases of a full run need
+ * @property {string[]} [versions] the entries of test/versions.mjs that its specs use if a run selects them
  * @property {'always' | 'in a full run'} [serial] when its specs must run one at a time, beside no other spec
  * @property {boolean} [skipsBuild] whether its specs do without `dist`
  */
@@ -17,22 +18,21 @@ const BACKENDS = ['redis', ...SQL, 'zookeeper'];
 /** The lock clients of Python and Java. */
 const FOREIGN_CLIENTS = ['redis-py', 'kazoo', 'curator'];
 const PRISMA = ['tools/prisma', 'tools/prisma-6'];
-/** A full run tests every database client, also on MySQL. */
-const ALL_CLIENTS = ['mysql', 'node-24', 'tools/clients', 'tools/mikro-orm-7.1', ...PRISMA];
+const CLIENTS = ['mikro-orm-7', 'mikro-orm-7.1', 'prisma-7', 'prisma-6', 'other-drivers', 'mysql'];
 
 /** @satisfies {Record<string, Project>} */
 export const PROJECTS = {
   unit: { command: 'test', folders: ['test/unit', 'test/mutation'], skipsBuild: true },
   integration: { command: 'test', folders: ['test/integration', 'sample-app'] },
   redis: { command: 'test', servers: ['redis'], fullRunNeeds: ['redis'] },
-  postgres: { command: 'test', servers: ['postgres'], fullRunNeeds: [...SQL, ...ALL_CLIENTS] },
-  sql: { command: 'test', servers: SQL, fullRunNeeds: [...SQL, ...ALL_CLIENTS] },
+  postgres: { command: 'test', servers: ['postgres'], fullRunNeeds: SQL, versions: CLIENTS },
+  sql: { command: 'test', servers: SQL, fullRunNeeds: SQL, versions: CLIENTS },
   'redis-sql': { command: 'test', servers: ['redis', ...SQL], fullRunNeeds: SQL },
 
   slow: {
     command: 'test:slow',
     needs: [...BACKENDS, 'pgbouncer', 'pgpool', 'faketime', 'python'],
-    fullRunNeeds: ALL_CLIENTS,
+    versions: CLIENTS,
   },
   package: {
     command: 'test:slow',
@@ -50,14 +50,15 @@ export const PROJECTS = {
   transactions: {
     command: 'test:faults',
     folders: ['test/faults/fencing', 'test/faults/lost-lease'],
-    needs: [...BACKENDS, ...(process.env.LOCKED_WITH_PRISMA ? PRISMA : [])],
-    fullRunNeeds: [...ALL_CLIENTS, 'cassandra'],
+    needs: BACKENDS,
+    fullRunNeeds: ['cassandra'],
+    versions: CLIENTS,
   },
   messages: {
     command: 'test:faults',
     folders: ['test/faults/messages'],
     needs: ['redis', 'rabbitmq', 'nats', 'mosquitto'],
-    fullRunNeeds: ['kafka', 'rabbitmq-4'],
+    versions: ['kafka', 'rabbitmq-4'],
   },
   samples: {
     command: 'test:faults',
@@ -74,11 +75,11 @@ export const PROJECTS = {
   },
   timing: { command: 'test:faults', needs: [...BACKENDS, ...FOREIGN_CLIENTS, 'pgbouncer'], serial: 'always' },
 
-  prisma: { command: 'test:extras', needs: ['redis', ...SQL, ...PRISMA], fullRunNeeds: ALL_CLIENTS },
+  prisma: { command: 'test:extras', needs: ['redis', ...SQL, ...PRISMA], versions: CLIENTS },
   tools: {
     command: 'test:extras',
     needs: [...SQL, 'node-24', 'tools/clients', 'tools/mikro-orm-7.1', 'tools/typeorm-0.3', ...PRISMA],
-    fullRunNeeds: ALL_CLIENTS,
+    versions: CLIENTS,
   },
   mysql: { command: 'test:extras', needs: ['mysql'] },
   kafka: { command: 'test:extras', servers: ['redis'], needs: ['kafka'] },

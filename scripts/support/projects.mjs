@@ -1,5 +1,6 @@
 // Reads the declarations in test/projects.mjs.
 import { PROJECTS as DECLARED } from '../../test/projects.mjs';
+import { selectVersions, VERSIONS } from './versions.mjs';
 
 /** @type {Record<string, import('../../test/projects.mjs').Project>} */
 export const PROJECTS = DECLARED;
@@ -37,9 +38,12 @@ export function isSerial(name, isFullRun) {
  */
 export function listRequirements(names, env) {
   const projects = names.map((name) => PROJECTS[name]);
-  const local = projects.flatMap(({ needs = [], fullRunNeeds = [] }) =>
-    env.LOCKED_ALL_ROUNDS ? [...needs, ...fullRunNeeds] : needs,
-  );
+  const selected = selectVersions(env.LOCKED_WITH);
+  const local = projects.flatMap(({ needs = [], fullRunNeeds = [], versions = [] }) => [
+    ...needs,
+    ...(env.LOCKED_ALL_ROUNDS ? fullRunNeeds : []),
+    ...versions.filter((name) => selected.includes(name)).flatMap((name) => VERSIONS[name].needs),
+  ]);
   const servers = projects.flatMap((project) => project.servers ?? []);
   return [...new Set([...servers, ...local])].map((name) => ({ name, isReplaceable: !local.includes(name) }));
 }

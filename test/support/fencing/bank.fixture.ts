@@ -3,18 +3,16 @@ import { fenceTableDdl } from '../../../lib/fencing/index.js';
 import { installNode } from '../../../scripts/support/other-node.mjs';
 import { type Query, withSql } from '../clients/with-sql.js';
 import { runNode } from '../processes/run-node.js';
-import { IS_FULL_RUN } from '../rounds.js';
+import { isSelected } from '../versions.js';
 import { startMysql } from '../servers/mysql-server.js';
 import { startSqlDatabase } from '../servers/sql-database.js';
 import { CLIENT_NAMES } from './open-client.mjs';
 
 type Engine = 'postgres' | 'mariadb' | 'mysql';
 
-/** Prisma is a large download, so only the full run, `test:extras` and a run with this variable have it. */
-const HAS_PRISMA = IS_FULL_RUN || Boolean(process.env['LOCKED_WITH_PRISMA']);
+const HAS_PRISMA = isSelected('prisma-7');
 
-/** MySQL is a large download, so only the full run has it. */
-export const ENGINES: readonly Engine[] = IS_FULL_RUN ? ['postgres', 'mariadb', 'mysql'] : ['postgres', 'mariadb'];
+export const ENGINES: readonly Engine[] = (['postgres', 'mariadb', 'mysql'] as const).filter(isSelected);
 
 export function listClients(engine: Engine): string[] {
   return CLIENT_NAMES.filter(

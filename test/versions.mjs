@@ -1,0 +1,88 @@
+// The versions, drivers and servers that a run can select with `--with <name>,<name>` or LOCKED_WITH. Naming a member of a
+// group replaces the defaults of that group. `all` selects everything that one process can load.
+
+/**
+ * @typedef {object} Version
+ * @property {string} title its name in the summary of a run
+ * @property {string} [group]
+ * @property {boolean} [isDefault] whether `npm test` has it
+ * @property {string[]} [needs] what it adds to the `needs` of the projects that list it
+ * @property {number} [node] the oldest version of Node on which Jest can load it
+ * @property {Record<string, number>} [packages] major versions that replace those of package.json, in a temporary copy
+ * @property {string} [project] a project that tests it even if it is not selected
+ * @property {string[]} [specs] the paths that `--only` runs, as regular expressions
+ * @property {string} [tests] what the names of its tests contain, if those specs also test other clients
+ */
+
+const NESTJS_SPECS = ['test/(unit|integration)/nest/', 'test/faults/messages/rabbitmq-observables'];
+
+/** The specs that run for each result of `listClients()`. */
+const CLIENT_SPECS = [
+  'fencing/clients/(added-trips|event-listeners|mysql-session|replaced-transaction|transaction-end)',
+  'fencing/clients/nestjs-cls/handlers',
+  'test/faults/fencing/(closed-before-rollback|idle-turns|paused-transfer|registered-client-limits|pools/mysql2-rules)',
+  'test/faults/.*/(accounting/accounting|differential/differential|batches/batches).spec',
+];
+
+/** @satisfies {Record<string, Version>} */
+export const VERSIONS = {
+  'nestjs-12': { title: 'NestJS 12', group: 'nestjs', isDefault: true },
+  'nestjs-11': {
+    title: 'NestJS 11',
+    group: 'nestjs',
+    specs: NESTJS_SPECS,
+    packages: {
+      '@nestjs/apollo': 13,
+      '@nestjs/bullmq': 11,
+      '@nestjs/cache-manager': 3,
+      '@nestjs/common': 11,
+      '@nestjs/config': 4,
+      '@nestjs/core': 11,
+      '@nestjs/cqrs': 11,
+      '@nestjs/event-emitter': 3,
+      '@nestjs/graphql': 13,
+      '@nestjs/microservices': 11,
+      '@nestjs/mongoose': 11,
+      '@nestjs/platform-express': 11,
+      '@nestjs/platform-fastify': 11,
+      '@nestjs/platform-socket.io': 11,
+      '@nestjs/platform-ws': 11,
+      '@nestjs/schedule': 6,
+      '@nestjs/terminus': 11,
+      '@nestjs/testing': 11,
+      '@nestjs/typeorm': 11,
+      '@nestjs/websockets': 11,
+    },
+  },
+
+  'mikro-orm-6': { title: 'MikroORM 6', group: 'mikro-orm', isDefault: true },
+  'mikro-orm-7': {
+    title: 'MikroORM 7',
+    group: 'mikro-orm',
+    needs: ['tools/clients'],
+    node: 24,
+    specs: ['test/.*/fencing/.*mikro-orm', ...CLIENT_SPECS],
+    tests: 'MikroORM',
+  },
+  'mikro-orm-7.1': {
+    title: 'MikroORM 7.1',
+    group: 'mikro-orm',
+    needs: ['tools/mikro-orm-7.1'],
+    node: 24,
+    specs: ['clients/mikro-orm/branches'],
+  },
+
+  'prisma-7': { title: 'Prisma 7', needs: ['tools/prisma'], project: 'prisma' },
+  'prisma-6': { title: 'Prisma 6', needs: ['tools/prisma-6'], project: 'prisma' },
+  'typeorm-0.3': { title: 'TypeORM 0.3', project: 'tools' },
+  /** `mariadb` with Knex and Sequelize, postgres.js with Kysely, and an unsafe version of Kysely. */
+  'other-drivers': { title: 'the other drivers of the clients', needs: ['tools/clients'] },
+  'better-sqlite3': { title: 'better-sqlite3' },
+
+  postgres: { title: 'the clients on PostgreSQL', group: 'database', isDefault: true },
+  mariadb: { title: 'the clients on MariaDB', group: 'database', isDefault: true },
+  mysql: { title: 'the clients on MySQL', group: 'database', needs: ['mysql'] },
+
+  kafka: { title: 'Kafka', needs: ['kafka'], project: 'kafka' },
+  'rabbitmq-4': { title: 'RabbitMQ 4', needs: ['rabbitmq-4'] },
+};
