@@ -3,7 +3,8 @@ import { getSpecPatterns, PROJECT_NAMES } from './scripts/support/projects.mjs';
 /** The options that all projects have in common. test/projects.mjs declares the projects. */
 export const PROJECT_OPTIONS = {
   testEnvironment: '<rootDir>/test/support/jest/environment.mjs',
-  roots: ['<rootDir>/test', '<rootDir>/sample-app'],
+  // With lib, the coverage also lists the files that no spec loads.
+  roots: ['<rootDir>/lib', '<rootDir>/test', '<rootDir>/sample-app'],
   extensionsToTreatAsEsm: ['.ts'],
   transform: {
     '^.+\\.ts$': [
@@ -47,6 +48,10 @@ export default {
   // Disconnecting a socket that is already closed leaves a two-second timer in ioredis. Longer-lived handles are still
   // reported.
   workerGracefulExitTimeout: 5_000,
+  // Instrumented code would change the source text from which the library reads parameter names.
+  coverageProvider: 'v8',
+  collectCoverageFrom: ['lib/**/*.ts', '!lib/**/*.d.ts', '!lib/nest/dashboard/page/**'],
+  coverageReporters: ['text-summary', 'lcov'],
   testSequencer: './test/support/jest/sequencer.mjs',
   projects: PROJECT_NAMES.map((name) => ({ ...PROJECT_OPTIONS, ...getSpecPatterns(name), displayName: name })),
 };

@@ -51,7 +51,6 @@ export const PROJECTS = {
     command: 'test:faults',
     folders: ['test/faults/fencing', 'test/faults/lost-lease'],
     needs: BACKENDS,
-    fullRunNeeds: ['cassandra'],
     versions: CLIENTS,
   },
   messages: {
@@ -70,7 +69,6 @@ export const PROJECTS = {
     command: 'test:faults',
     folders: ['test/faults/harness'],
     needs: [...BACKENDS, 'faketime'],
-    fullRunNeeds: ['mongodb', 'cassandra'],
     serial: 'in a full run',
   },
   timing: { command: 'test:faults', needs: [...BACKENDS, ...FOREIGN_CLIENTS, 'pgbouncer'], serial: 'always' },

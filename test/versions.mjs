@@ -11,7 +11,7 @@
  * @property {Record<string, number>} [packages] major versions that replace those of package.json, in a temporary copy
  * @property {string} [project] a project that tests it even if it is not selected
  * @property {string[]} [specs] the paths that `--only` runs, as regular expressions
- * @property {string} [tests] what the names of its tests contain, if those specs also test other clients
+ * @property {string} [tests] a regular expression for the names of its tests, if those specs also test other clients
  */
 
 const NESTJS_SPECS = ['test/(unit|integration)/nest/', 'test/faults/messages/rabbitmq-observables'];
@@ -62,7 +62,8 @@ export const VERSIONS = {
     needs: ['tools/clients'],
     node: 24,
     specs: ['test/.*/fencing/.*mikro-orm', ...CLIENT_SPECS],
-    tests: 'MikroORM',
+    // Each test of idle-turns has all clients.
+    tests: 'MikroORM|joined methods that take turns',
   },
   'mikro-orm-7.1': {
     title: 'MikroORM 7.1',
@@ -77,6 +78,7 @@ export const VERSIONS = {
   'typeorm-0.3': { title: 'TypeORM 0.3', project: 'tools' },
   /** `mariadb` with Knex and Sequelize, postgres.js with Kysely, and an unsafe version of Kysely. */
   'other-drivers': { title: 'the other drivers of the clients', needs: ['tools/clients'] },
+  /** The npm scripts provide it, but `npx jest` does not. */
   'better-sqlite3': { title: 'better-sqlite3' },
 
   postgres: { title: 'the clients on PostgreSQL', group: 'database', isDefault: true },

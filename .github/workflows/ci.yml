@@ -5,6 +5,7 @@ on:
     branches: [main]
   pull_request:
   workflow_dispatch:
+  workflow_call:
 
 permissions:
   contents: read
@@ -46,14 +47,23 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/test-container
       - run: npm run ${{ matrix.script }}
-        env:
-          # Adds Prisma to the clients of the random transaction tests.
-          LOCKED_WITH_PRISMA: ${{ matrix.script == 'test:faults' && matrix.node == 24 && '1' || '' }}
 
-  nestjs-11:
-    name: NestJS 11
+  # The entries of test/versions.mjs that the other jobs leave out.
+  versions:
+    name: ${{ matrix.arguments }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        arguments:
+          - --only nestjs-11
+          - --only mikro-orm-7 --with postgres,mariadb,mysql
+          - --only mikro-orm-7.1 --with postgres
+          - --slow --with prisma-7,prisma-6,other-drivers,better-sqlite3,postgres,mariadb,mysql
+          - --faults --project transactions --with prisma-7,prisma-6,other-drivers,postgres,mariadb,mysql
+          - --faults --project messages --with kafka,rabbitmq-4
+          - --extras --project prisma --with mysql
     container:
       image: node:24-bookworm
       options: --init --shm-size=6g
@@ -62,7 +72,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/test-container
-      - run: npm run test:nestjs-11
+      - run: npm test -- ${{ matrix.arguments }}
 
   extras:
     name: ${{ matrix.project }}

@@ -5,9 +5,26 @@ on:
     - cron: '17 3 * * 1'
   workflow_dispatch:
   workflow_call:
+    inputs:
+      nodes:
+        description: The major versions of Node, as a JSON array.
+        type: string
+        required: true
+      scripts:
+        description: The npm scripts to run besides the projects, as a JSON array.
+        type: string
+        required: true
+      seed:
+        description: The seed of the random tests.
+        type: string
+        required: true
 
 permissions:
   contents: read
+
+env:
+  # Empty in the weekly run, which tries new seeds.
+  LOCKED_SEED: ${{ inputs.seed }}
 
 jobs:
   # The results of these do not depend on the version of Node.
@@ -18,7 +35,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        script: [check, mutants, 'test:nestjs-11']
+        script: ${{ fromJSON(inputs.scripts || '["check", "mutants", "test:nestjs-11"]') }}
     container:
       image: node:24-bookworm
       options: --init --shm-size=6g
@@ -36,7 +53,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: [20, 22, 24, 26]
+        node: ${{ fromJSON(inputs.nodes || '[20, 22, 24, 26]') }}
         project:
           - unit
           - integration

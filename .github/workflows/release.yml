@@ -49,9 +49,18 @@ jobs:
             nestjs-locked-*.tgz
             notes.md
 
-  test:
+  ci:
+    needs: pack
+    uses: ./.github/workflows/ci.yml
+
+  # With a fixed seed, a second attempt tests the same cases.
+  full:
     needs: pack
     uses: ./.github/workflows/full.yml
+    with:
+      nodes: '[24]'
+      scripts: '["mutants"]'
+      seed: '1'
 
   apps:
     needs: pack
@@ -69,7 +78,7 @@ jobs:
 
   # The jobs that may publish run no code from the repository or its dependencies.
   npm:
-    needs: [test, apps]
+    needs: [ci, full, apps]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     environment: npm
@@ -94,7 +103,7 @@ jobs:
 
   # Independent of npm, so that users can install the built package even if npm refuses it.
   github:
-    needs: [test, apps]
+    needs: [ci, full, apps]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:

@@ -1,5 +1,8 @@
 // Reads the declarations in test/projects.mjs.
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { PROJECTS as DECLARED } from '../../test/projects.mjs';
+import { ROOT } from './script.mjs';
 import { selectVersions, VERSIONS } from './versions.mjs';
 
 /** @type {Record<string, import('../../test/projects.mjs').Project>} */
@@ -18,6 +21,20 @@ export function getSpecPatterns(name) {
     testMatch: folders.map((folder) => `<rootDir>/${folder}/**/*[.-]spec.ts`),
     testPathIgnorePatterns: [`[.](${TAGS.join('|')})[.]spec[.]ts$`, ...innerFolders.map((folder) => `/${folder}/`)],
   };
+}
+
+/** Returns the project of a spec, whose path is relative to the repository. */
+export function findProject(spec) {
+  const tag = TAGS.find((name) => spec.endsWith(`.${name}.spec.ts`));
+  const [innermost] = FOLDERS.filter((folder) => spec.startsWith(`${folder}/`)).sort((a, b) => b.length - a.length);
+  return tag ?? PROJECT_NAMES.find((name) => PROJECTS[name].folders?.includes(innermost));
+}
+
+/** Returns the specs in test/ whose path matches one of these regular expressions. */
+export function listSpecs(patterns) {
+  return readdirSync(join(ROOT, 'test'), { recursive: true })
+    .map((path) => `test/${path}`)
+    .filter((path) => path.endsWith('.spec.ts') && patterns.some((pattern) => new RegExp(pattern).test(path)));
 }
 
 /** Returns the projects that an npm script runs. */

@@ -1,8 +1,15 @@
 // How `npm run check` and the test commands collect and report their outcomes.
-import { writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { basename } from 'node:path';
 import { ScriptError } from './script.mjs';
 import { stage, stageDurations } from './stage.mjs';
 import { failure, verdict } from './verdict.mjs';
+
+/** Returns the outcomes that a command has written to its LOCKED_OUTCOME_FILE. */
+export function readOutcomes(file) {
+  if (!existsSync(file)) return [failure(`✗ ${basename(file)} ended without a result.`)];
+  return JSON.parse(readFileSync(file, 'utf8'));
+}
 
 export class Report {
   /** @type {import('./verdict.mjs').Outcome[]} */

@@ -1,7 +1,10 @@
-import { isSerial, listProjects, PROJECT_NAMES } from './projects.mjs';
+import { findProject, isSerial, listProjects, listSpecs, PROJECT_NAMES } from './projects.mjs';
 import { ScriptError } from './script.mjs';
+import { VERSION_NAMES, VERSIONS } from './versions.mjs';
 
-const USAGE = 'npm test [-- [--node <major version>] [--project <name>] [<spec file or folder> …] [<Jest option> …]]';
+const USAGE =
+  'npm test [-- [--node <major version>] [--project <name>] [--with <version>,…] [--only <version>] ' +
+  '[<spec file or folder> …] [<Jest option> …]]';
 const COMMANDS = { '--slow': 'test:slow', '--faults': 'test:faults', '--extras': 'test:extras', '--all': 'test:all' };
 
 const setsWorkers = (arg) => /^(-w|-i|--maxWorkers|--runInBand)\b/.test(arg);
@@ -21,27 +24,49 @@ function withoutWorkers(args) {
   return args.filter((arg, index) => !setsWorkers(arg) && !isValue(index));
 }
 
+/** Returns the arguments for Jest that select the tests of a version. */
+function selectTestsOf(version) {
+  const names = VERSION_NAMES.filter((name) => VERSIONS[name].specs);
+  if (!names.includes(version)) throw usageError(`--only needs one of these names: ${names.join(', ')}.`);
+  const { specs, tests } = VERSIONS[version];
+  return tests === undefined ? specs : [...specs, '-t', tests];
+}
+
 /**
  * Separates the arguments of the test script from those for Jest. `rest` is everything except `--node`. `selectsSpecs`
- * is set if the user passes Jest anything but the number of workers.
+ * is set if the user passes Jest anything but the number of workers and `--coverage`. `selection` is the value for
+ * LOCKED_WITH.
  */
-export function readTestOptions(args) {
+export function readTestOptions(args, env = process.env) {
   const [node, rest] = takeOption(args, '--node');
   if (node !== undefined && !/^\d+$/.test(node)) throw usageError('--node needs a version, such as 24.');
-  const [project, others] = takeOption(rest, '--project');
+  const [project, afterProject] = takeOption(rest, '--project');
+  const [named, afterWith] = takeOption(afterProject, '--with');
+  if (named === '') throw usageError('--with needs a version, such as prisma-6.');
+  const [only, others] = takeOption(afterWith, '--only');
   const command = COMMANDS[others.find((arg) => Object.hasOwn(COMMANDS, arg))] ?? 'test';
   if (project !== undefined && !listProjects(command).includes(project))
     throw usageError(`--project needs one of these names: ${listProjects(command).join(', ')}.`);
   const jestArgs = others.filter((arg) => !Object.hasOwn(COMMANDS, arg));
-  const selectsSpecs = withoutWorkers(jestArgs).length > 0;
+  const selectsSpecs = withoutWorkers(jestArgs).some((arg) => arg !== '--coverage');
+  if (only !== undefined) {
+    const tests = selectTestsOf(only);
+    if (!selectsSpecs) jestArgs.unshift(...tests);
+  }
+  const selection = [only, named ?? env.LOCKED_WITH].filter(Boolean).join(',') || (command === 'test:all' ? 'all' : '');
   const filtersByName = jestArgs.some((arg) => /^(-t|--testNamePattern)\b/.test(arg));
-  return { node, rest, command, project, selectsSpecs, filtersByName, jestArgs };
+  return { node, rest, command, project, only, selection, selectsSpecs, filtersByName, jestArgs };
 }
 
 /** Returns the projects to run. `npm test -- <spec>` finds a spec in any project. */
-export function selectProjects({ command, project, selectsSpecs }) {
+export function selectProjects({ command, project, only, selectsSpecs }) {
   if (project !== undefined) return [project];
-  return command === 'test' && selectsSpecs ? PROJECT_NAMES : listProjects(command);
+  const projects = command === 'test' && (selectsSpecs || only) ? PROJECT_NAMES : listProjects(command);
+  if (only === undefined || selectsSpecs) return projects;
+  const withSpecs = listSpecs(VERSIONS[only].specs).map(findProject);
+  const found = projects.filter((name) => withSpecs.includes(name));
+  if (found.length === 0) throw usageError(`${command} has no specs of ${only}.`);
+  return found;
 }
 
 /** Returns the name and the arguments of each Jest run: one for the parallel projects, and one for the serial ones. */

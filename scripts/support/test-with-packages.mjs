@@ -2,7 +2,6 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { runOnNode } from './other-node.mjs';
 import { npm, run } from './run.mjs';
 import { stage } from './stage.mjs';
 import { readTestOptions } from './test-options.mjs';
@@ -39,17 +38,14 @@ async function replacePackages(folder, replacements) {
  * Replaces the packages, runs the specs, and returns the exit code.
  *
  * @param {object} options
- * @param {string} options.name the name of the script in `scripts/`
+ * @param {string} options.name a part of the copy's name
  * @param {string[]} options.args the arguments for `scripts/test.mjs`
  * @param {string[]} options.folders the folders whose packages are replaced
  * @param {(folder: string, manifest: object) => Replacement[]} options.listReplacements
- * @param {string[]} options.specs what runs unless the user selects specs
  * @param {Record<string, string>} [options.env]
  */
-export async function testWithPackages({ name, args, folders, listReplacements, specs, env }) {
-  const { node, rest, command, selectsSpecs } = readTestOptions(args);
-  if (node !== undefined) return await runOnNode(node, [`scripts/${name}.mjs`, ...rest]);
-
+export async function testWithPackages({ name, args, folders, listReplacements, env }) {
+  const { command } = readTestOptions(args);
   const copy = mkdtempSync(join(tmpdir(), `nestjs-locked-${name}-`));
   console.log(`Working in ${copy}, which is removed if all specs pass.`);
   await copyWorkingTree(copy);
@@ -57,8 +53,7 @@ export async function testWithPackages({ name, args, folders, listReplacements, 
     const replacements = listReplacements(folder, readJson(join(copy, folder), 'package.json'));
     await stage(`packages of ${join(folder, 'package.json')}`, () => replacePackages(join(copy, folder), replacements));
   }
-  const test = ['scripts/test.mjs', ...(selectsSpecs ? [] : specs), ...rest];
-  const code = await run(process.execPath, test, { cwd: copy, localDir: copy, env });
+  const code = await run(process.execPath, ['scripts/test.mjs', ...args], { cwd: copy, localDir: copy, env });
   if (code === 0) rmSync(copy, { recursive: true });
   else console.log(`To repeat a spec, run "npm run ${command} -- <spec>" in ${copy}. Delete that folder afterwards.`);
   return code;

@@ -1,3 +1,5 @@
+import { describeLeftOut } from './versions.mjs';
+
 const LINES_PER_FAILURE = 20;
 
 /**
@@ -6,6 +8,7 @@ const LINES_PER_FAILURE = 20;
  * @property {number} failed
  * @property {string[]} problems lines to print before the total; any problem fails the command
  * @property {string[]} retries one line for each retry, or run with excused checks, after a machine stall
+ * @property {string[]} [versions] the versions that its specs tested
  */
 
 /** @returns {Outcome} a stage that failed without test results, which counts as one failure */
@@ -45,8 +48,10 @@ export function evaluateRun({ code, results, retries = [] }, { filtersByName = f
 export function verdict(outcomes) {
   const sum = (field) => outcomes.reduce((total, outcome) => total + outcome[field], 0);
   const [problems, retries] = ['problems', 'retries'].map((field) => outcomes.flatMap((outcome) => outcome[field]));
+  const versions = outcomes.flatMap((outcome) => outcome.versions ?? []);
   const lines = [
     ...problems,
+    ...(versions.length > 0 ? [describeLeftOut(versions)] : []),
     `Retries and excused checks after a machine stall: ${retries.length}`,
     ...retries.map((retry) => `  ${retry}`),
     `${sum('passed')} passed, ${sum('failed')} failed`,

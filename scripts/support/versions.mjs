@@ -1,6 +1,8 @@
 // Reads the declarations in test/versions.mjs.
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { VERSIONS as DECLARED } from '../../test/versions.mjs';
-import { ScriptError } from './script.mjs';
+import { ROOT, ScriptError } from './script.mjs';
 
 /** @type {Record<string, import('../../test/versions.mjs').Version>} */
 export const VERSIONS = DECLARED;
@@ -16,7 +18,7 @@ export function selectVersions(selection = '', nodeMajor = Number.parseInt(proce
   const fitsNode = (name) => (VERSIONS[name].node ?? 0) <= nodeMajor;
   if (selection === 'all') return VERSION_NAMES.filter((name) => fitsNode(name) && !VERSIONS[name].packages);
 
-  const named = selection.split(',').filter(Boolean);
+  const named = [...new Set(selection.split(','))].filter(Boolean);
   for (const name of named) {
     if (!VERSION_NAMES.includes(name)) {
       throw new ScriptError(`Unknown version "${name}". Use "all" alone, or any of: ${VERSION_NAMES.join(', ')}.`, 2);
@@ -24,7 +26,34 @@ export function selectVersions(selection = '', nodeMajor = Number.parseInt(proce
     const { title, node } = VERSIONS[name];
     if (!fitsNode(name)) throw new ScriptError(`${title} needs a newer Node. Use npm test -- --node ${node}.`, 2);
   }
+  if (named.filter((name) => VERSIONS[name].group === 'nestjs').length > 1) {
+    throw new ScriptError('A run can have only one version of NestJS.', 2);
+  }
   const replacedGroups = named.map((name) => VERSIONS[name].group);
   const isKept = ({ isDefault, group }) => isDefault && !replacedGroups.includes(group);
   return VERSION_NAMES.filter((name) => named.includes(name) || isKept(VERSIONS[name]));
+}
+
+/** Returns the one of these versions whose `packages` differ from the installed ones, if there is one. */
+export function findUninstalled(names) {
+  const isInstalled = ([name, major]) => {
+    const { version } = JSON.parse(readFileSync(join(ROOT, 'node_modules', name, 'package.json'), 'utf8'));
+    return Number.parseInt(version) === major;
+  };
+  return names.find((name) => !Object.entries(VERSIONS[name].packages ?? {}).every(isInstalled));
+}
+
+/** Returns the versions that a run of these projects has tested. One that has no `needs` runs only in its own project. */
+export function listTested(selected, projects) {
+  return VERSION_NAMES.filter((name) => {
+    const { project, needs } = VERSIONS[name];
+    if (project !== undefined && needs === undefined) return projects.includes(project);
+    return selected.includes(name) || projects.includes(project);
+  });
+}
+
+/** Returns the line of a summary that names the versions besides `tested`. */
+export function describeLeftOut(tested) {
+  const titles = VERSION_NAMES.filter((name) => !tested.includes(name)).map((name) => VERSIONS[name].title);
+  return `Versions left out (see test/versions.mjs): ${titles.join(', ') || 'none'}`;
 }

@@ -11,6 +11,7 @@ import { createLocker } from '../../support/fencing/leases.fixture.js';
 import { type OpenClient, openClient } from '../../support/fencing/open-client.mjs';
 import { boot } from '../../support/nest/application.js';
 import { IS_FULL_RUN } from '../../support/rounds.js';
+import { isSelected } from '../../support/versions.js';
 
 describe.each(ENGINES)('a registered client on %s', (engine) => {
   const bank = useBank(engine);
@@ -139,7 +140,7 @@ describe.each(ENGINES)('a registered client on %s', (engine) => {
     );
   }
 
-  if (IS_FULL_RUN) {
+  if (isSelected('prisma-7')) {
     it("outlasts Prisma's own limits of 5 s for a transaction and 2 s for a connection", async () => {
       const locker = createLocker();
       const runs = ['Prisma', 'Prisma and nestjs-cls'].map(async (name, i) => {

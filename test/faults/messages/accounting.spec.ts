@@ -2,16 +2,23 @@
 import { jest } from '@jest/globals';
 import type { Broker } from '../../support/brokers/broker.js';
 import { IS_FULL_RUN } from '../../support/rounds.js';
+import { isSelected } from '../../support/versions.js';
 import { type ConsumerConfig, orders, TEST_TIMEOUT_MS, useFleet } from './fleet.js';
 import { type Sender, type TransportCase, TRANSPORTS } from './transports.js';
 
 type Name = keyof typeof TRANSPORTS;
 const QUICK: Name[] = ['TCP', 'RabbitMQ quorum, limit 1', 'BullMQ'];
 
+function isTested(name: Name): boolean {
+  if (name === 'Kafka') return isSelected('kafka');
+  if (name.startsWith('RabbitMQ 4')) return isSelected('rabbitmq-4');
+  return IS_FULL_RUN || QUICK.includes(name);
+}
+
 jest.setTimeout(2 * TEST_TIMEOUT_MS);
 const current = useFleet();
 
-describe.each(IS_FULL_RUN ? (Object.keys(TRANSPORTS) as Name[]) : QUICK)('%s accounts for every message', (name) => {
+describe.each((Object.keys(TRANSPORTS) as Name[]).filter(isTested))('%s accounts for every message', (name) => {
   const transport: TransportCase = TRANSPORTS[name];
   let broker: Broker;
   let sender: Sender;

@@ -3,12 +3,10 @@ import { jest } from '@jest/globals';
 import { createPool, type ResultSetHeader } from 'mysql2/promise';
 import { Pool } from 'pg';
 import { type FenceExecutor, fenceTableDdl, type guard as Guard } from '../../../lib/fencing/index.js';
-import { IS_FULL_RUN } from '../../support/rounds.js';
+import { captureWarnings } from '../../support/capture-warnings.js';
+import { ENGINES } from '../../support/fencing/bank.fixture.js';
 import { startMysql } from '../../support/servers/mysql-server.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
-import { captureWarnings } from '../../support/capture-warnings.js';
-
-type Engine = 'postgres' | 'mariadb' | 'mysql';
 
 interface Client {
   readonly onPool: FenceExecutor;
@@ -49,7 +47,6 @@ const MYSQL2: Clients = [
   ['mysql2 query()', (url: string) => openMysql2(url, 'query')],
   ['mysql2 execute()', (url: string) => openMysql2(url, 'execute')],
 ];
-const ENGINES: readonly Engine[] = IS_FULL_RUN ? ['postgres', 'mariadb', 'mysql'] : ['postgres', 'mariadb'];
 
 describe.each(ENGINES)('guard() on %s', (engine) => {
   const warnings = captureWarnings();

@@ -10,6 +10,7 @@ import { FencingFixture, acquireOlderAndNewer } from '../../support/fencing/fenc
 import { runNpm, pack } from '../../support/package/packed.js';
 import { runNode } from '../../support/processes/run-node.js';
 import { IS_FULL_RUN } from '../../support/rounds.js';
+import { isSelected } from '../../support/versions.js';
 
 /** An application that accesses its database with a library other than TypeORM. */
 interface Client {
@@ -108,8 +109,8 @@ describe.each([
   });
 });
 
-// Prisma's packages take 300 MB, so they are installed only for this test, and only in the full test run.
-if (IS_FULL_RUN) {
+// This case installs its own copy of Prisma's packages, which take 300 MB.
+if (IS_FULL_RUN && isSelected('prisma-7')) {
   it('guard() with Prisma on postgres accepts the newer holder and rejects the older one', async () => {
     const [fixture, packed] = await Promise.all([FencingFixture.start('postgres'), pack()]);
     const run = async (...args: string[]): Promise<string> => {

@@ -1,8 +1,10 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { relative, resolve } from 'node:path';
 import { DEPENDENT_SPECS } from '../../../scripts/support/newest-packages.mjs';
-import { listProjects, PROJECT_NAMES } from '../../../scripts/support/projects.mjs';
+import { findProject, listProjects, PROJECT_NAMES } from '../../../scripts/support/projects.mjs';
+import { readTestOptions } from '../../../scripts/support/test-options.mjs';
+import { listTested, selectVersions, VERSION_NAMES } from '../../../scripts/support/versions.mjs';
 import { runNode } from '../../support/processes/run-node.js';
 
 async function listSpecs(project: string): Promise<string[]> {
@@ -25,7 +27,11 @@ describe('the Jest projects', () => {
     const args = ['ls-files', '--cached', '--others', '--exclude-standard', '*spec.ts', ':!scripts/apps'];
     const files = execFileSync('git', args, { encoding: 'utf8' }).trim().split('\n');
     const specs: string[] = [];
-    for (const project of PROJECT_NAMES) specs.push(...(await listSpecs(project)));
+    for (const project of PROJECT_NAMES) {
+      const own = await listSpecs(project);
+      expect(own.filter((spec) => findProject(relative('.', spec)) !== project)).toEqual([]);
+      specs.push(...own);
+    }
     const expected = files.filter((file) => existsSync(file)).map((file) => resolve(file));
     expect(specs.sort()).toEqual(expected.sort());
   }, 120_000);
@@ -42,4 +48,10 @@ describe('the Jest projects', () => {
 
 it('newest.yml has a job for each group of specs that test:newest runs', () => {
   expect(readMatrix('newest.yml', 'specs')).toEqual(DEPENDENT_SPECS);
+});
+
+it('ci.yml has a job for every version', () => {
+  const selections = readMatrix('ci.yml', 'arguments').map((line) => readTestOptions(line.split(' '), {}).selection);
+  const selected = selections.flatMap((selection) => selectVersions(selection, 24));
+  expect(listTested(selected, readMatrix('ci.yml', 'project'))).toEqual(VERSION_NAMES);
 });

@@ -33,10 +33,12 @@ describe('a spec fails, although this machine has what it needs,', () => {
   });
 });
 
-it('a full run needs the large downloads of the other database clients', () => {
+it('only a run that selects the other database clients needs their large downloads', () => {
   const listNames = (env: object) => listRequirements(['postgres'], env).map(({ name }) => name);
   expect(listNames({})).toEqual(['postgres']);
-  expect(listNames({ LOCKED_ALL_ROUNDS: '1' })).toEqual(expect.arrayContaining(['mysql', 'tools/prisma']));
+  expect(listNames({ LOCKED_ALL_ROUNDS: '1' })).toEqual(['postgres', 'mariadb']);
+  expect(listNames({ LOCKED_WITH: 'prisma-6' })).toEqual(['postgres', 'tools/prisma-6']);
+  expect(listNames({ LOCKED_WITH: 'all' })).toEqual(expect.arrayContaining(['mysql', 'tools/prisma']));
 });
 
 describe('on a machine that lacks Redis and cannot install it', () => {

@@ -3,8 +3,8 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { jest } from '@jest/globals';
 import * as typeorm from 'typeorm';
-import { installClient } from '../../support/fencing/bank.fixture.js';
 import { requireTool } from '../../support/fencing/typeorm-0.3.fixture.js';
+import { assertDeclared } from '../../support/servers/assert-declared.mjs';
 import { type SqlServer, startPostgres } from '../../support/servers/sql-server.js';
 import { DATABASE_TESTS_PAGE, readPages } from './snippet.js';
 
@@ -20,7 +20,7 @@ afterEach(async () => {
 afterAll(() => server.stop());
 
 // The real package must patch the copy of TypeORM that the snippets use.
-await installClient('typeorm-0.3');
+assertDeclared(['tools/typeorm-0.3']);
 jest.doMock(requireTool.resolve('typeorm'), () => typeorm);
 const TOOL = 'typeorm-transactional-tests';
 jest.unstable_mockModule(TOOL, () => requireTool(TOOL) as object, { virtual: true });

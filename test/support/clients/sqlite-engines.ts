@@ -1,16 +1,16 @@
 import { createRequire } from 'node:module';
 import type BetterSqlite3 from 'better-sqlite3';
 import Libsql from 'libsql';
-import type { SqliteEngine } from '../../../lib/backends/sql/sqlite/engines/sqlite.handle.js';
 import { createDriverEngine } from '../../../lib/backends/sql/sqlite/engines/driver.engine.js';
 import { nodeSqlite } from '../../../lib/backends/sql/sqlite/engines/node-sqlite.engine.js';
+import type { SqliteEngine } from '../../../lib/backends/sql/sqlite/engines/sqlite.handle.js';
 
 export type SqliteDriverName = 'better-sqlite3' | 'libsql';
 export type SqliteEngineName = SqliteDriverName | 'node:sqlite';
 
 const require = createRequire(import.meta.url);
 
-/** Only `npm run test:all` provides better-sqlite3, through NODE_PATH. */
+/** `npm run test:all` and `--with better-sqlite3` provide better-sqlite3, through NODE_PATH. */
 export const HAS_BETTER_SQLITE3 = isInstalled('better-sqlite3');
 
 export const SQLITE_DRIVER_NAMES: readonly SqliteDriverName[] = HAS_BETTER_SQLITE3

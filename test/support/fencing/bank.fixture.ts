@@ -1,23 +1,36 @@
 import { jest } from '@jest/globals';
 import { fenceTableDdl } from '../../../lib/fencing/index.js';
-import { installNode } from '../../../scripts/support/other-node.mjs';
 import { type Query, withSql } from '../clients/with-sql.js';
-import { runNode } from '../processes/run-node.js';
-import { isSelected } from '../versions.js';
 import { startMysql } from '../servers/mysql-server.js';
 import { startSqlDatabase } from '../servers/sql-database.js';
+import { isSelected, type VersionName } from '../versions.js';
 import { CLIENT_NAMES } from './open-client.mjs';
 
 type Engine = 'postgres' | 'mariadb' | 'mysql';
 
-const HAS_PRISMA = isSelected('prisma-7');
-
 export const ENGINES: readonly Engine[] = (['postgres', 'mariadb', 'mysql'] as const).filter(isSelected);
 
+/** For the specs about MySQL's protocol. They keep MariaDB in a run that selects only PostgreSQL. */
+export const MYSQL_ENGINES: readonly Engine[] = isSelected('mysql')
+  ? ENGINES.filter((engine) => engine !== 'postgres')
+  : ['mariadb'];
+
+/** The clients that a run has only if it selects their version. */
+const CLIENT_VERSIONS: Partial<Record<string, VersionName>> = {
+  MikroORM: 'mikro-orm-6',
+  'MikroORM 7': 'mikro-orm-7',
+  Prisma: 'prisma-7',
+  'Prisma and nestjs-cls': 'prisma-7',
+  'Prisma 6': 'prisma-6',
+};
+const ONLY_ON_POSTGRES = ['Drizzle and postgres.js', 'Prisma 6'];
+
 export function listClients(engine: Engine): string[] {
-  return CLIENT_NAMES.filter(
-    (name) => (HAS_PRISMA || !name.includes('Prisma')) && (engine === 'postgres' || !name.includes('postgres.js')),
-  );
+  return CLIENT_NAMES.filter((name) => {
+    const version = CLIENT_VERSIONS[name];
+    if (version !== undefined && !isSelected(version)) return false;
+    return engine === 'postgres' || !ONLY_ON_POSTGRES.includes(name);
+  });
 }
 
 /** Both forms of `joinTransactions()`, for the accounting test and the differential test. */
@@ -28,32 +41,15 @@ export function listJoinedClients(engine: Engine): string[] {
   return names.map((name) => `${name} with joinTransactions`);
 }
 
-/** Other versions and drivers for the full run, and their folders in `tools/`. */
-export const VARIANTS: Record<Engine, [client: string, folder: string][]> = {
-  postgres: [
-    ['MikroORM 7', 'clients'],
-    ['Kysely and postgres.js', 'clients'],
-    ['Prisma 6', 'prisma-6'],
-  ],
-  mariadb: [
-    ['MikroORM 7', 'clients'],
-    ['Knex and mariadb', 'clients'],
-    ['Sequelize and mariadb', 'clients'],
-  ],
-  mysql: [['MikroORM 7', 'clients']],
+const OTHER_DRIVERS: Record<Engine, string[]> = {
+  postgres: ['Kysely and postgres.js'],
+  mariadb: ['Knex and mariadb', 'Sequelize and mariadb'],
+  mysql: [],
 };
 
-/** Installs a folder of `tools/`. */
-export async function installClient(folder: string): Promise<void> {
-  const env = { ...process.env, NODE_OPTIONS: '' };
-  const { code, output } = await runNode(['scripts/install-client.mjs', folder], { env });
-  if (code !== 0) throw new Error(output);
-}
-
-/** Installs the folder, and returns the executable of a Node version that all of its packages support. */
-export async function installForChild(folder: string): Promise<string> {
-  await installClient(folder);
-  return Number.parseInt(process.versions.node) >= 24 ? process.execPath : await installNode(24);
+/** The clients on other drivers than their usual one, for the accounting test and the differential test. */
+export function listOtherDrivers(engine: Engine): string[] {
+  return isSelected('other-drivers') ? OTHER_DRIVERS[engine] : [];
 }
 
 /** nestjs-cls calls `require()` on the ES modules of NestJS, which Jest supports only from Node 24.9. */
@@ -73,7 +69,6 @@ export async function startBank(engine: Engine, otherTables: Readonly<Record<str
     ...otherTables,
   };
   await allowRequireOfNest();
-  if (HAS_PRISMA) await installClient('prisma');
   if (engine === 'mysql') {
     const server = await startMysql();
     for (const ddl of Object.values(tables)) await withSql(server.url, (query) => query(ddl));

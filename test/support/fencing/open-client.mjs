@@ -1,10 +1,14 @@
 // Opens each database client as an application would. Used by specs, and by child processes with the built package.
 import * as fencing from 'nestjs-locked/fencing';
+import { assertDeclared } from '../servers/assert-declared.mjs';
 
 const { currentTransaction } = fencing;
 
-/** Imports a file of `tools/`, whose packages are installed only for the full run. */
-export const importTool = (path) => import(new URL(`../../../tools/${path}`, import.meta.url).href);
+/** Imports a file of `tools/`, from a folder that the spec's project declares. */
+export function importTool(path) {
+  assertDeclared([`tools/${path.split('/')[0]}`]);
+  return import(new URL(`../../../tools/${path}`, import.meta.url).href);
+}
 
 /** Imports a package from a folder of `tools/`, or from the root folder. */
 export async function importFrom(folder, name) {
@@ -186,6 +190,8 @@ const CLIENTS = {
   'Drizzle and nestjs-cls': (url, size) => openDrizzle(url, size, { usesCls: true }),
   Prisma: openPrisma,
   'Prisma and nestjs-cls': (url, size) => openPrisma(url, size, { usesCls: true }),
+  'MikroORM 7': (url, size) => openMikroOrm(url, size, 'clients'),
+  'Prisma 6': (url, size) => openPrisma(url, size, { folder: 'prisma-6' }),
 };
 
 /** With `joinTransactions()`. They read and write on the injected client. */
@@ -197,7 +203,6 @@ const JOINED = {
 
 /** Other versions and drivers, which only some specs use. Each needs a folder of `tools/`. */
 const VARIANTS = {
-  'MikroORM 7': (url, size) => openMikroOrm(url, size, 'clients'),
   'MikroORM 7.1': (url, size) => openMikroOrm(url, size, 'mikro-orm-7.1'),
   'Kysely and postgres.js': async (url, size) =>
     openKysely(url, size, { postgres: (await import('postgres')).default }),
@@ -206,7 +211,6 @@ const VARIANTS = {
   'Knex and mariadb': openKnexWithMariadb,
   'Sequelize and mariadb': async (url, size) =>
     openSequelize(url.replace('mysql:', 'mariadb:'), size, await importFrom('clients', 'mariadb')),
-  'Prisma 6': (url, size) => openPrisma(url, size, { folder: 'prisma-6' }),
   'Prisma 6 without its engine': (url, size) =>
     openPrisma(url, size, { folder: 'prisma-6', open: 'openPrismaWithoutEngine' }),
 };

@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 import type * as TypeOrm from 'typeorm';
-import { installClient } from './bank.fixture.js';
+import { assertDeclared } from '../servers/assert-declared.mjs';
 
 export const requireTool = createRequire(new URL('../../../tools/typeorm-0.3/package.json', import.meta.url));
 
@@ -9,7 +9,7 @@ export function useOldTypeOrm(): (options: TypeOrm.DataSourceOptions) => Promise
   const opened: TypeOrm.DataSource[] = [];
   let typeorm: typeof TypeOrm;
   beforeAll(async () => {
-    await installClient('typeorm-0.3');
+    assertDeclared(['tools/typeorm-0.3']);
     typeorm = requireTool('typeorm') as typeof TypeOrm;
   }, 600_000);
   afterEach(() => Promise.all(opened.splice(0).map((source) => source.destroy())));

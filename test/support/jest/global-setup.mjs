@@ -7,6 +7,7 @@ import { planRequirements, provide } from '../../../scripts/requirements/provide
 import { buildForTests } from '../../../scripts/support/build.mjs';
 import { listRequirements, PROJECTS } from '../../../scripts/support/projects.mjs';
 import { ScriptError } from '../../../scripts/support/script.mjs';
+import { findUninstalled, selectVersions } from '../../../scripts/support/versions.mjs';
 import { selectedProjects } from './sequencer.mjs';
 
 /**
@@ -21,10 +22,23 @@ const IS_NESTED = process.env.LOCKED_DECLARED !== undefined;
 export default async function globalSetup(config) {
   enableEsModules(config);
   sharePreparedData();
-  // With another sequencer, the selection is unknown.
-  if (selectedProjects && !IS_NESTED) await installRequirements();
+  try {
+    assertVersionsInstalled();
+    // With another sequencer, the selection is unknown.
+    if (selectedProjects && !IS_NESTED) await installRequirements();
+  } catch (error) {
+    if (!(error instanceof ScriptError)) throw error;
+    // Jest would add a stack trace to the message.
+    console.error(error.message);
+    process.exit(error.exitCode);
+  }
   const needsBuild = selectedProjects?.some((name) => !PROJECTS[name].skipsBuild) ?? true;
   if (needsBuild && !process.env.LOCKED_SKIP_BUILD) await buildForTests();
+}
+
+function assertVersionsInstalled() {
+  const name = findUninstalled(selectVersions(process.env.LOCKED_WITH));
+  if (name !== undefined) throw new ScriptError(`${name} is not installed. Use npm test -- --with ${name} <spec>.`, 2);
 }
 
 /** A selected spec may need only a part of what its project declares, so it is the spec that fails without that part. */
@@ -34,14 +48,7 @@ async function installRequirements() {
     const problem = `This machine lacks ${listNames(plan.unavailable)}. A spec that needs one of them will fail. To get them:`;
     console.error(['', problem, ...adviseOn(plan.unavailable)].join('\n'));
   }
-  try {
-    await provide(plan);
-  } catch (error) {
-    if (!(error instanceof ScriptError)) throw error;
-    // Jest would add a stack trace to the message.
-    console.error(error.message);
-    process.exit(error.exitCode);
-  }
+  await provide(plan);
 }
 
 function enableEsModules({ runInBand, detectOpenHandles }) {

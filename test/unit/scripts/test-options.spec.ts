@@ -1,6 +1,6 @@
 import { planJestRuns, readTestOptions, selectProjects } from '../../../scripts/support/test-options.mjs';
 
-const read = (line: string) => readTestOptions(line.split(' ').filter(Boolean));
+const read = (line: string) => readTestOptions(line.split(' ').filter(Boolean), {});
 
 describe('the arguments of npm test', () => {
   it.each([
@@ -13,6 +13,11 @@ describe('the arguments of npm test', () => {
       { node: '24', selectsSpecs: true, filtersByName: true, rest: ['test/unit', '-t', 'x'] },
     ],
     ['--all --node 26', { node: '26', rest: ['--all'], command: 'test:all', jestArgs: [] }],
+    ['--all', { selection: 'all' }],
+    ['--all --with prisma-6', { selection: 'prisma-6', selectsSpecs: false }],
+    ['--only mikro-orm-7 --with postgres', { selection: 'mikro-orm-7,postgres', filtersByName: true }],
+    ['--only nestjs-11 http', { selection: 'nestjs-11', jestArgs: ['http'] }],
+    ['--coverage', { selection: '', selectsSpecs: false, jestArgs: ['--coverage'] }],
   ])('parses "%s"', (line, options) => {
     expect(read(line)).toMatchObject(options);
   });
@@ -24,6 +29,8 @@ describe('the arguments of npm test', () => {
     ['--project', /one of these names: unit, integration, redis/],
     ['--slow --project unit', /one of these names: slow, package, e2e\./],
     ['--project unit --project redis', /only once/],
+    ['--with', /--with needs a version/],
+    ['--only postgres', /--only needs one of these names: nestjs-11, /],
   ])('rejects "%s" with an explanation', (line, message) => {
     expect(() => read(line)).toThrow(message);
   });
@@ -51,6 +58,12 @@ describe('the Jest runs of a command', () => {
     expect(parallel).toMatch(/^--maxWorkers=3 --selectProjects faults /);
     expect(parallel).not.toContain('timing');
     expect(serial).toBe('--maxWorkers=1 --selectProjects timing');
+  });
+
+  it("keep the serial specs of a version apart, and need only the projects of that version's specs", () => {
+    expect(plan('--only mikro-orm-7.1')).toEqual(['clients/mikro-orm/branches --selectProjects slow']);
+    expect(plan('--only nestjs-11')[1]).toMatch(/ --maxWorkers=1 --selectProjects mongodb extras$/);
+    expect(() => plan('--faults --only mikro-orm-7.1')).toThrow('test:faults has no specs of mikro-orm-7.1');
   });
 
   it('look in every project for a spec that npm test is given', () => {

@@ -1,14 +1,13 @@
 // Runs 300 seeded calls on a pool of four connections, with every client and database. A third of them make a mistake
 // from mistakes.mjs, and the test compares each call's outcome with what is stored.
 // It also runs calls of a method with `batch`, under the faults in batches/faults.mjs.
-// `ACCOUNTING_SEEDS=20 LOCKED_ALL_ROUNDS=1 npx jest fencing/accounting` runs more seeds, and includes Prisma and MySQL.
+// `ACCOUNTING_SEEDS=20 LOCKED_WITH=all npx jest fencing/accounting` runs more seeds, and includes Prisma and MySQL.
 import {
   ENGINES,
-  installForChild,
   listClients,
   listJoinedClients,
+  listOtherDrivers,
   useBank,
-  VARIANTS,
 } from '../../../support/fencing/bank.fixture.js';
 import { DEFERRED_CODES_DDL } from '../../../support/fencing/rules/sql.fixture.js';
 import { IS_FULL_RUN } from '../../../support/rounds.js';
@@ -32,6 +31,7 @@ describe.each(ENGINES)('fenced transactions on %s', (engine) => {
   describe.each([
     ...listClients(engine),
     ...listJoinedClients(engine),
+    ...listOtherDrivers(engine),
     'TypeORM',
     'TypeORM with joinRepositories',
     'a custom client',
@@ -50,25 +50,4 @@ describe.each(ENGINES)('fenced transactions on %s', (engine) => {
       );
     }
   });
-
-  if (IS_FULL_RUN) {
-    describe.each(VARIANTS[engine])('with %s', (client, folder) => {
-      let node: string;
-      beforeAll(async () => {
-        node = await installForChild(folder);
-      }, 600_000);
-
-      it.each(SEEDS)(
-        'account for every call of seed %i',
-        (seed) => expectRulesToHold({ client, url: bank.url, adminUrl: bank.adminUrl, seed }, node),
-        TIMEOUT_MS,
-      );
-
-      it.each(SEEDS)(
-        'account for every call in the batches of seed %i',
-        (seed) => expectBatchRulesToHold({ client, url: bank.url, adminUrl: bank.adminUrl, seed }, node),
-        TIMEOUT_MS,
-      );
-    });
-  }
 });

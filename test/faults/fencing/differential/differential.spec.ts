@@ -10,11 +10,10 @@
 // To test other options of LockModule, add an entry to `CONFIGURATIONS`.
 import {
   ENGINES,
-  installForChild,
   listClients,
   listJoinedClients,
+  listOtherDrivers,
   useBank,
-  VARIANTS,
 } from '../../../support/fencing/bank.fixture.js';
 import { halfInQuickRun, IS_FULL_RUN } from '../../../support/rounds.js';
 import { type Configuration, expectNoDifferences, TIMEOUT_MS } from './run-differential.js';
@@ -35,14 +34,16 @@ describe.each(ENGINES)('on %s, a fenced transaction behaves like the own transac
     orders:
       'CREATE TABLE orders (id int PRIMARY KEY, owner int, FOREIGN KEY (owner) REFERENCES accounts (id) ON DELETE CASCADE)',
   });
-  const expectSame = (configuration: Configuration, node?: string) =>
-    expectNoDifferences({ ...configuration, url: bank.url, adminUrl: bank.adminUrl }, node);
+  const expectSame = (configuration: Configuration) =>
+    expectNoDifferences({ ...configuration, url: bank.url, adminUrl: bank.adminUrl });
 
-  // The quick run has each client on one database, and postgres.js needs PostgreSQL.
+  // The quick run has each client on one database, and some clients need PostgreSQL.
+  const isDivided = ENGINES.includes('postgres') && ENGINES.length > 1;
   const portable = listClients('mariadb');
   const clients = [
-    ...halfInQuickRun(engine === 'postgres' ? 0 : 1, portable),
+    ...(isDivided ? halfInQuickRun(engine === 'postgres' ? 0 : 1, portable) : portable),
     ...listClients(engine).filter((client) => !portable.includes(client)),
+    ...listOtherDrivers(engine),
   ];
   // That adapter sends SAVEPOINT as a prepared statement, which MySQL refuses also in its own transactions.
   const lacksSavepoints = (client: string): boolean => engine === 'mysql' && client === 'Prisma and nestjs-cls';
@@ -52,12 +53,4 @@ describe.each(ENGINES)('on %s, a fenced transaction behaves like the own transac
     it(`of ${client}`, () => expectSame({ client, usesInjected: true }), TIMEOUT_MS);
 
   it.each(Object.entries(CONFIGURATIONS))('of %s', (_, configuration) => expectSame(configuration), TIMEOUT_MS);
-
-  if (IS_FULL_RUN) {
-    it.each(VARIANTS[engine])(
-      'of %s',
-      async (client, folder) => expectSame({ client }, await installForChild(folder)),
-      600_000 + TIMEOUT_MS,
-    );
-  }
 });

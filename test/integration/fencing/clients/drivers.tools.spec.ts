@@ -1,7 +1,8 @@
 import type Postgres from 'postgres';
 import * as fencing from '../../../../lib/fencing/index.js';
+import { installNode } from '../../../../scripts/support/other-node.mjs';
 import { captureWarnings } from '../../../support/capture-warnings.js';
-import { installForChild, useBank } from '../../../support/fencing/bank.fixture.js';
+import { useBank } from '../../../support/fencing/bank.fixture.js';
 import { createLocker } from '../../../support/fencing/leases.fixture.js';
 import { importFrom, openClient } from '../../../support/fencing/open-client.mjs';
 import { runNode } from '../../../support/processes/run-node.js';
@@ -9,16 +10,13 @@ import { refusalOf } from '../../../support/refusal-of.js';
 
 const bank = useBank('postgres');
 const warnings = captureWarnings();
-const nodes = new Map<string, string>();
+/** A version of Node that all packages in `tools/` support. */
+const program = Number.parseInt(process.versions.node) >= 24 ? process.execPath : await installNode(24);
 
-async function runChild(folder: string, script: string, ...args: string[]) {
+async function runChild(script: string, ...args: string[]) {
   const path = `test/integration/fencing/clients/${script}.child.mjs`;
-  return await runNode([path, ...args], { program: nodes.get(folder)! });
+  return await runNode([path, ...args], { program });
 }
-
-beforeAll(async () => {
-  for (const folder of ['clients', 'mikro-orm-7.1']) nodes.set(folder, await installForChild(folder));
-}, 600_000);
 
 describe('the driver `postgres`', () => {
   const UNSAFE = expect.stringMatching(/^NESTJS_LOCKED_SQL Version 3 of the package `postgres` is unsafe.*version 4/);
@@ -60,7 +58,7 @@ describe('the driver `postgres`', () => {
 
 describe('MikroORM 7 on PostgreSQL', () => {
   it.each(['in the method', 'in the fencing check'])('frees a connection that the server closes %s', async (where) => {
-    const result = await runChild('clients', 'closed-connection', 'MikroORM 7', where, bank.url, bank.adminUrl);
+    const result = await runChild('closed-connection', 'MikroORM 7', where, bank.url, bank.adminUrl);
     expect(result).toEqual({ code: 0, output: expect.stringMatching(/failed\n(.*\n)*committed\n$/) });
     expect(result.output).not.toContain('LockWarning');
     expect(await bank.balances()).toEqual([100, 0, 100]);
@@ -68,7 +66,7 @@ describe('MikroORM 7 on PostgreSQL', () => {
 
   it('warns if the version ends the process when the server closes a connection', async () => {
     const args = ['MikroORM 7.1', 'in the method', bank.url, bank.adminUrl];
-    const { code, output } = await runChild('mikro-orm-7.1', 'closed-connection', ...args);
+    const { code, output } = await runChild('closed-connection', ...args);
     expect(output).toMatch(/NESTJS_LOCKED_SQL.*ends the process.*Upgrade to MikroORM 7\.2\.5/);
     expect(code).toBe(1);
   });
@@ -91,5 +89,5 @@ it('says that Sequelize 7 is not supported', async () => {
 
 it('runs fenced transactions on PGlite, also after an idle one', async () => {
   const output = 'LOCK_LOST 100\ncommitted 90\ndeclined 90\nLOCK_STALE_TOKEN 90\n';
-  expect(await runChild('clients', 'pglite')).toEqual({ code: 0, output });
+  expect(await runChild('pglite')).toEqual({ code: 0, output });
 }, 90_000);

@@ -1,17 +1,17 @@
 import { jest } from '@jest/globals';
 import { fencedTransaction, type TransactionClient } from '../../../../lib/fencing/index.js';
 import { captureWarnings } from '../../../support/capture-warnings.js';
-import { ENGINES, listClients, useBank } from '../../../support/fencing/bank.fixture.js';
+import { MYSQL_ENGINES, listClients, useBank } from '../../../support/fencing/bank.fixture.js';
 import { createLocker } from '../../../support/fencing/leases.fixture.js';
 import { type OpenClient, openClient } from '../../../support/fencing/open-client.mjs';
 import { Gate } from '../../../support/gate.js';
-import { IS_FULL_RUN } from '../../../support/rounds.js';
+import { isSelected } from '../../../support/versions.js';
 
 /** The server refuses to restore a timeout from this value. */
 const BREAK_RESTORE = "SET @nestjs_locked_innodb_lock_wait_timeout = 'broken'";
 const NOT_RESTORED = expect.stringMatching(/^NESTJS_LOCKED_SQL .*could not restore.*read-only/);
 
-describe.each(ENGINES.filter((engine) => engine !== 'postgres'))('the session on %s', (engine) => {
+describe.each(MYSQL_ENGINES)('the session on %s', (engine) => {
   const bank = useBank(engine);
   const warnings = captureWarnings();
   let client: OpenClient;
@@ -71,7 +71,7 @@ describe.each(ENGINES.filter((engine) => engine !== 'postgres'))('the session on
     expect(await bank.balances()).toEqual([100, 100, 100]);
   });
 
-  if (IS_FULL_RUN) {
+  if (isSelected('prisma-7')) {
     it("causes a warning if Prisma's own timeout ends the transaction", async () => {
       client = await openClient('Prisma', bank.url, 1);
       const prisma = client.transactions.client as { $transaction(work: unknown, options: object): Promise<unknown> };

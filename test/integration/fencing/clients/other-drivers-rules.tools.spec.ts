@@ -1,8 +1,5 @@
-import { installClient } from '../../../support/fencing/bank.fixture.js';
 import { describeFencedTransaction } from '../../../support/fencing/rules/describe-fenced-transaction.js';
 import { registeredClient, useSqlDatabase } from '../../../support/fencing/rules/sql.fixture.js';
-
-beforeAll(() => installClient('clients'), 600_000);
 
 describe.each([
   ['postgres', ['Kysely and postgres.js']],

@@ -2,11 +2,11 @@ import type * as kysely from 'kysely';
 import pg from 'pg';
 import * as fencing from '../../../../lib/fencing/index.js';
 import { captureWarnings } from '../../../support/capture-warnings.js';
-import { installClient, useBank } from '../../../support/fencing/bank.fixture.js';
+import { useBank } from '../../../support/fencing/bank.fixture.js';
 import { createLocker } from '../../../support/fencing/leases.fixture.js';
 import { importFrom, openClient } from '../../../support/fencing/open-client.mjs';
 import { refusalOf } from '../../../support/refusal-of.js';
-import { IS_FULL_RUN } from '../../../support/rounds.js';
+import { isSelected } from '../../../support/versions.js';
 
 const bank = useBank('postgres');
 const warnings = captureWarnings();
@@ -57,7 +57,7 @@ describe("pg's query_timeout", () => {
     expect(warnings).toEqual([warningFor('MikroORM')]);
   });
 
-  if (IS_FULL_RUN) {
+  if (isSelected('prisma-7')) {
     it('causes a warning with Prisma', async () => {
       const client = await openClient('Prisma', `${bank.url}?query_timeout=20000`, 1);
       await runTwice(client.transactions, client.close, 'sql-query-timeout');
@@ -84,7 +84,7 @@ describe('an imitation of a future version that lacks an internal member', () =>
     ['Knex', 'client'],
     ['Sequelize', 'connection'],
     ['Sequelize', 'savepoints'],
-    ...(IS_FULL_RUN
+    ...(isSelected('prisma-7')
       ? [
           ['Prisma', '_requestHandler'],
           ['Prisma', '_originalClient'],
@@ -127,9 +127,8 @@ it('says that an imitation of Prisma 8 is not supported', async () => {
   await expect(runTwice(withRawQueries)).rejects.toThrow(/Prisma 8 is not supported/);
 });
 
-if (IS_FULL_RUN) {
+if (isSelected('other-drivers')) {
   it('warns once about a version of Kysely that sends queries after its ROLLBACK', async () => {
-    await installClient('clients');
     const { Kysely, PostgresDialect } = (await importFrom('clients', 'kysely-unsafe')) as typeof kysely;
     const pool = new pg.Pool({ connectionString: bank.url });
     const db = new Kysely({ dialect: new PostgresDialect({ pool }) });

@@ -3,7 +3,7 @@ import { jest } from '@jest/globals';
 import { fencedTransaction, prismaTransactions } from '../../../../../lib/fencing/index.js';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
 import { withSql } from '../../../../support/clients/with-sql.js';
-import { ENGINES, installClient, useBank } from '../../../../support/fencing/bank.fixture.js';
+import { ENGINES, useBank } from '../../../../support/fencing/bank.fixture.js';
 import { createLocker } from '../../../../support/fencing/leases.fixture.js';
 import { type OpenClient, openClient } from '../../../../support/fencing/open-client.mjs';
 import { runNode } from '../../../../support/processes/run-node.js';
@@ -47,7 +47,6 @@ async function run(work: (tx: Prisma) => Promise<unknown>, { key = 'key', on = c
   }
 }
 
-beforeAll(() => Promise.all([installClient('prisma'), installClient('prisma-6')]), 600_000);
 afterEach(() => client.close());
 
 describe.each(['Prisma', 'Prisma 6'])('%s with row-level security', (name) => {
@@ -141,13 +140,9 @@ it('keeps a script alive until its stalled call has failed, and no longer', asyn
   expect(result).toEqual({ code: 0, output: 'LOCK_BACKEND\n' });
 });
 
-it.each([
-  ['Prisma', 'prisma'],
-  ['Prisma 6', 'prisma-6'],
-])(
+it.each(['Prisma', 'Prisma 6'])(
   "reports a lost lease if a query of %s receives the server's last message",
-  async (name, folder) => {
-    await installClient(folder);
+  async (name) => {
     await open('Prisma');
     // The idle timeout of a paused holder sends such a message too, but only sometimes during a query.
     await bank.query(`CREATE OR REPLACE FUNCTION hang_up() RETURNS trigger LANGUAGE plpgsql AS

@@ -2,7 +2,7 @@ import { jest } from '@jest/globals';
 import { createObserveModule } from '@nestjs/observe';
 import { currentTransaction, fencedTransaction, joinTransactions, prismaTransactions } from 'nestjs-locked/fencing';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
-import { installClient, useBank } from '../../../../support/fencing/bank.fixture.js';
+import { useBank } from '../../../../support/fencing/bank.fixture.js';
 import { importTool } from '../../../../support/fencing/open-client.mjs';
 import { DECLINED, describeJoining, UNCHANGED } from '../describe-joining.js';
 
@@ -66,7 +66,6 @@ describe.each([
   }
 
   beforeAll(async () => {
-    await installClient(folder);
     prisma = await open(bank.url);
   }, 600_000);
   afterAll(() => Promise.all(opened.map((client) => client.$disconnect())));

@@ -1,6 +1,5 @@
 import { AsyncResource } from 'node:async_hooks';
 import { fencedTransaction, joinTransactions, prismaTransactions } from 'nestjs-locked/fencing';
-import { installClient } from '../../../../support/fencing/bank.fixture.js';
 import { createLocker } from '../../../../support/fencing/leases.fixture.js';
 import { importTool } from '../../../../support/fencing/open-client.mjs';
 import { DECLINED } from '../describe-joining.js';
@@ -52,7 +51,6 @@ export async function rollBack(registered: Prisma, work: (tx: Prisma) => Promise
 /** Returns a function that opens a client until the end of the test. `define` receives the joined class. */
 export function usePrisma(folder: string, bank: { readonly url: string }) {
   const opened: Prisma[] = [];
-  beforeAll(() => installClient(folder), 600_000);
   afterEach(() => Promise.all(opened.splice(0).map((client) => client.$disconnect())));
 
   return async <T extends Prisma = Prisma>(

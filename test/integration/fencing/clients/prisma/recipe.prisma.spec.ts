@@ -3,9 +3,10 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { cp, symlink } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { installClient, useBank } from '../../../../support/fencing/bank.fixture.js';
+import { useBank } from '../../../../support/fencing/bank.fixture.js';
 import { pack, type Packed, runNpm } from '../../../../support/package/packed.js';
 import { runNode } from '../../../../support/processes/run-node.js';
+import { assertDeclared } from '../../../../support/servers/assert-declared.mjs';
 import { type Server, startServer } from '../../../../support/servers/start-server.js';
 
 const APPS = [
@@ -29,7 +30,7 @@ beforeAll(async () => {
   await runNpm(cwd, 'install', packed.tarball, '--prefer-offline', '--no-audit', '--no-fund');
   // Prisma is too large to install again.
   for (const folder of ['prisma', 'prisma-6']) {
-    await installClient(folder);
+    assertDeclared([`tools/${folder}`]);
     await symlink(resolve('tools', folder, 'node_modules'), join(cwd, folder, 'node_modules'));
   }
   const env = { ...process.env, CHECKPOINT_DISABLE: '1', PRISMA_SCHEMA_ENGINE_BINARY: process.execPath };

@@ -1,6 +1,6 @@
 import { fencedTransaction, joinTransactions, prismaTransactions } from 'nestjs-locked/fencing';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
-import { installClient, useBank } from '../../../../support/fencing/bank.fixture.js';
+import { useBank } from '../../../../support/fencing/bank.fixture.js';
 import { createLocker } from '../../../../support/fencing/leases.fixture.js';
 import { importTool } from '../../../../support/fencing/open-client.mjs';
 import { caught, decline } from '../../../../support/fixtures/unit-of-work.fixture.js';
@@ -27,7 +27,6 @@ async function open(extend?: unknown): Promise<void> {
   prisma = await tools.openPrisma(bank.url, 3, extend);
 }
 
-beforeAll(() => installClient('prisma'), 600_000);
 afterEach(() => prisma.$disconnect());
 
 it("strict refuses an extension's own transaction every time, also after the client has warned", async () => {

@@ -1,9 +1,7 @@
-import { installClient, useBank } from '../../../../support/fencing/bank.fixture.js';
+import { useBank } from '../../../../support/fencing/bank.fixture.js';
 import { countStoredWrites, TABLES } from '../unchanged-body.js';
 
 const bank = useBank('postgres', TABLES);
-
-beforeAll(() => installClient('clients'), 600_000);
 
 it('@nestjs/sequelize with useCLS() rolls back an unchanged body, except for an inner transaction', async () => {
   expect(await countStoredWrites('Sequelize', bank.url)).toEqual({ returned: 30, thrown: 0, inner: 1, detached: 0 });

@@ -1,12 +1,10 @@
-import { installClient, useBank } from '../../../../support/fencing/bank.fixture.js';
+import { useBank } from '../../../../support/fencing/bank.fixture.js';
 import { runNode } from '../../../../support/processes/run-node.js';
 
 const bank = useBank('postgres');
 
 const runChild = (library: string, ...modes: string[]) =>
   runNode(['test/integration/fencing/clients/typeorm/decorators.child.mjs', library, bank.url, ...modes]);
-
-beforeAll(() => installClient('clients'), 600_000);
 
 it.each([
   ['typeorm-transactional', 'CLS_HOOKED'],

@@ -1,0 +1,18 @@
+import { readFileSync } from 'node:fs';
+import { listDowngrades } from '../../../scripts/support/nestjs-packages.mjs';
+import { VERSIONS } from '../../versions.mjs';
+
+const { packages } = VERSIONS['nestjs-11'];
+
+describe('the packages of test:nestjs-11', () => {
+  it('have a version for every NestJS package of the repository', () => {
+    const manifest = JSON.parse(readFileSync('package.json', 'utf8')) as { devDependencies: object };
+    expect(listDowngrades(manifest, packages)).toContainEqual({ name: '@nestjs/core', argument: '@nestjs/core@11' });
+  });
+
+  it('refuse a NestJS package whose version for NestJS 11 is unknown', () => {
+    expect(() => listDowngrades({ devDependencies: { '@nestjs/swagger': '^12.0.0' } }, packages)).toThrow(
+      '@nestjs/swagger',
+    );
+  });
+});

@@ -1,0 +1,61 @@
+import { readFileSync } from 'node:fs';
+import { listSpecs } from '../../../scripts/support/projects.mjs';
+import { verdict } from '../../../scripts/support/verdict.mjs';
+import { listTested, selectVersions, VERSION_NAMES, VERSIONS } from '../../../scripts/support/versions.mjs';
+
+describe('the versions of a run', () => {
+  it.each([
+    ['', ['nestjs-12', 'mikro-orm-6', 'postgres', 'mariadb']],
+    ['prisma-6', ['nestjs-12', 'mikro-orm-6', 'prisma-6', 'postgres', 'mariadb']],
+    ['mikro-orm-7,postgres', ['nestjs-12', 'mikro-orm-7', 'postgres']],
+    ['nestjs-11', ['nestjs-11', 'mikro-orm-6', 'postgres', 'mariadb']],
+  ])('for "%s" are %j', (selection, names) => {
+    expect(selectVersions(selection, 24)).toEqual(names);
+  });
+
+  it.each([
+    ['prisma-5', /Unknown version "prisma-5".*prisma-6/],
+    ['all,mysql', /Use "all" alone/],
+    ['mikro-orm-7', /--node 24/],
+    ['nestjs-11,nestjs-12', /only one version of NestJS/],
+  ])('cannot be "%s" on Node 20', (selection, message) => {
+    expect(() => selectVersions(selection, 20)).toThrow(message);
+  });
+
+  it('omit from "all" only those that test:all can run separately', () => {
+    const omitted = VERSION_NAMES.filter((name) => !selectVersions('all', 20).includes(name));
+    expect(omitted).toContain('mikro-orm-7');
+    expect(omitted.filter((name) => !VERSIONS[name]?.specs)).toEqual([]);
+    expect(selectVersions('all', 24)).toContain('mikro-orm-7');
+  });
+
+  it('include those of a project only if it has run', () => {
+    expect(listTested([], ['prisma'])).toEqual(['prisma-7', 'prisma-6']);
+    expect(listTested(['typeorm-0.3', 'prisma-6'], ['slow'])).toEqual(['prisma-6']);
+  });
+
+  it('are named in the summary if no stage has tested them', () => {
+    const stageWithout = (...names: string[]) => {
+      const versions = VERSION_NAMES.filter((name) => !names.includes(name));
+      return { passed: 1, failed: 0, problems: [], retries: [], versions };
+    };
+    const { lines } = verdict([stageWithout('nestjs-11', 'prisma-6'), stageWithout('prisma-6', 'kafka')]);
+    expect(lines[0]).toBe('Versions left out (see test/versions.mjs): Prisma 6');
+  });
+});
+
+describe('the specs of a version', () => {
+  it('exist for each of its paths', () => {
+    const paths = Object.values(VERSIONS).flatMap(({ specs = [] }) => specs);
+    expect(paths.filter((path) => listSpecs([path]).length === 0)).toEqual([]);
+  });
+
+  it.each([
+    ['mikro-orm-7', /\blistClients\(/],
+    ['nestjs-11', /\/nestjs-version\.js/],
+  ])('include, for %s, each that contains %s', (name, pattern) => {
+    const dependent = listSpecs(['.']).filter((spec) => pattern.test(readFileSync(spec, 'utf8')));
+    expect(dependent).not.toEqual([]);
+    expect(listSpecs(VERSIONS[name]?.specs)).toEqual(expect.arrayContaining(dependent));
+  });
+});
