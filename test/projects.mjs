@@ -71,7 +71,11 @@ export const PROJECTS = {
     needs: [...BACKENDS, 'faketime'],
     serial: 'in a full run',
   },
-  timing: { command: 'test:faults', needs: [...BACKENDS, ...FOREIGN_CLIENTS, 'pgbouncer'], serial: 'always' },
+  timing: {
+    command: 'test:faults',
+    needs: [...BACKENDS, ...FOREIGN_CLIENTS, 'pgbouncer', 'tools/checks'],
+    serial: 'always',
+  },
 
   prisma: { command: 'test:extras', needs: ['redis', ...SQL, ...PRISMA], versions: CLIENTS },
   tools: {

@@ -84,10 +84,4 @@ describe('the packed tarball', () => {
     ]);
     expect({ code, output }).toEqual({ code: 0, output: expect.stringContaining('All good!') });
   }, 60_000);
-
-  it('has types that resolve in every module resolution mode, including those that ignore `exports`', async () => {
-    const attw = 'tools/checks/node_modules/@arethetypeswrong/cli/dist/index.js';
-    const { code, output } = await runNode([attw, packed.tarball, '--no-color']);
-    expect({ code, output }).toEqual({ code: 0, output: expect.stringContaining('No problems found') });
-  }, 60_000);
 });
