@@ -53,6 +53,8 @@ const NEST_FOLDERS = [
   'dashboard',
   'nestjs-locks',
 ];
+/** The folders in `lib/backends/redis/` that connect to a server, lowest first. */
+const REDIS_LAYERS = ['client', 'sentinel', 'connections'];
 const npm = (...names) => names.map((name) => `(^|/)node_modules/(@types/)?${name}/`);
 
 /**
@@ -107,6 +109,13 @@ module.exports = {
       CORE,
       ...npm('ioredis'),
     ]),
+    ...REDIS_LAYERS.map((layer, index) =>
+      allowOnly(`redis-${layer}-imports-only-lower-layers`, `^lib/backends/redis/${layer}/`, [
+        `^lib/backends/redis/(${REDIS_LAYERS.slice(0, index + 1).join('|')})/`,
+        CORE,
+        ...npm('ioredis'),
+      ]),
+    ),
     allowOnly('sql-backends-need-only-core-and-drivers', '^lib/backends/sql/', [
       '^lib/backends/sql/',
       '^lib/sql-common/',

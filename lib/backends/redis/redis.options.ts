@@ -6,7 +6,7 @@ import { LockOptionsError } from '../../core/contract/errors.js';
 import { RedisBackend } from './redis.backend.js';
 import { getTargetAddress } from './client/target.address.js';
 import { warnAboutTarget } from './client/target.warnings.js';
-import type { Ioredis } from './client/redis.connections.js';
+import type { Ioredis } from './client/client.source.js';
 import { type RedisTarget, createClientSource, TARGET_OPTIONS } from './client/redis.target.js';
 import { parseSharedOptions, SHARED_OPTIONS, type SharedOptions } from './client/shared.options.js';
 import { adoptFindings } from '../../core/diagnostics/strict-mode.js';

@@ -7,7 +7,7 @@ export const redisEngine: Engine = {
   warnings: { eviction: /maxmemory-policy/, clock: /clock differs/ },
 
   async checkSettings({ url }) {
-    const { RedisConnections } = await import('../../backends/redis/client/redis.connections.js');
+    const { RedisConnections } = await import('../../backends/redis/connections/redis.connections.js');
     const { parseRedisUrl } = await import('../../backends/redis/client/redis.url.js');
     const connections = new RedisConnections(parseRedisUrl(url, await import('ioredis')));
     try {

@@ -1,6 +1,6 @@
 import * as ioredis5 from 'ioredis';
 import * as ioredis6 from 'ioredis-6';
-import type { Ioredis } from '../../../lib/backends/redis/client/redis.connections.js';
+import type { Ioredis } from '../../../lib/backends/redis/client/client.source.js';
 import { redis } from '../../../lib/backends/redis/index.js';
 import { openRedis } from '../../../lib/backends/redis/redis.options.js';
 import { type LockBackend, Locker } from '../../../lib/core/index.js';

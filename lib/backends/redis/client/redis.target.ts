@@ -4,7 +4,7 @@ import { LockOptionsError } from '../../../core/contract/errors.js';
 import { getClientOptions } from './connection.settings.js';
 import { applyWorkarounds } from './ioredis.workarounds.js';
 import { isNodeRedis, type NodeRedis, NodeRedisClient } from './node-redis.client.js';
-import type { ClientSource, Ioredis } from './redis.connections.js';
+import type { ClientSource, Ioredis } from './client.source.js';
 import { parseRedisUrl } from './redis.url.js';
 import { withServerName } from './server-name.js';
 

@@ -4,7 +4,7 @@ import { warnIfCredentialsAreAmbiguous, decodeUrlPart, parseHostAndPort } from '
 import { getClusterTls } from './cluster.tls.js';
 import { CLUSTER_SETTINGS, getClientOptions } from './connection.settings.js';
 import { applyWorkarounds } from './ioredis.workarounds.js';
-import type { ClientSource, Ioredis } from './redis.connections.js';
+import type { ClientSource, Ioredis } from './client.source.js';
 import { toTlsOptions, withServerName } from './server-name.js';
 
 const URL_PATTERN =

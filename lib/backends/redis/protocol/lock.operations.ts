@@ -5,7 +5,7 @@ import { type TokenBlock, type LockValue, parseLockValue } from './lock-value.js
 import type { KeyNames } from './key-names.js';
 import type { Reply } from './run-script.js';
 import type { ScriptClient } from '../client/redis.client.js';
-import type { ConnectionRole } from '../client/redis.connections.js';
+import type { ConnectionRole } from '../connections/redis.connections.js';
 import { isCrossSlot, isSlotMigration, toBackendError } from '../client/redis.errors.js';
 import { isSharedOwner } from './owner.js';
 

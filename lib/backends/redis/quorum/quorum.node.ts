@@ -5,9 +5,10 @@ import { createKeyNames, type KeyNames } from '../protocol/key-names.js';
 import { type AcquireReply, LockOperations } from '../protocol/lock.operations.js';
 import { runStartupChecks } from '../protocol/startup-checks.js';
 import type { RedisClient } from '../client/redis.client.js';
-import { type ClientSource, RedisConnections } from '../client/redis.connections.js';
+import type { ClientSource } from '../client/client.source.js';
+import { RedisConnections } from '../connections/redis.connections.js';
 import { toBackendError } from '../client/redis.errors.js';
-import { isOnReadOnlyReplica } from '../client/replica.check.js';
+import { isOnReadOnlyReplica } from '../connections/replica.check.js';
 import { NodeFailure } from './quorum.errors.js';
 import type { OnWarning } from '../../../core/backend/backend-warnings.js';
 

@@ -13,7 +13,7 @@
 
 import type { Clock } from '../../../core/time/clock.js';
 import { startWatchdog } from '../../../core/time/watchdog.js';
-import { KeyQueues, type KeyReservation } from './key-queues.js';
+import { ReservationQueues, type KeyReservation } from './reservation-queues.js';
 
 export const OVERLAP =
   'ran two nested transactions or joined methods at the same time. This is unsafe: they share a connection, so a row lock ' +
@@ -51,14 +51,14 @@ export class Turns {
   /** In order of arrival. */
   readonly #waiting = new Map<KeyReservation, Waiter>();
   readonly #running = new Set<KeyReservation>();
-  readonly #keyQueues: KeyQueues;
+  readonly #reservationQueues: ReservationQueues;
   #cancelStallTimer: (() => void) | undefined;
 
   constructor(
     lockerClock: Pick<Clock, 'mono'>,
     private readonly stall: StallDetector,
   ) {
-    this.#keyQueues = new KeyQueues(lockerClock);
+    this.#reservationQueues = new ReservationQueues(lockerClock);
   }
 
   /** Whether no part is running. */
@@ -67,7 +67,7 @@ export class Turns {
   }
 
   enqueue(keys: readonly string[] = []): Turn {
-    const part = this.#keyQueues.reserve(keys);
+    const part = this.#reservationQueues.reserve(keys);
     const started = new Promise<void>((resolve, reject) => this.#waiting.set(part, { resolve, reject }));
     this.#advance();
     return {

@@ -1,6 +1,6 @@
 import * as ioredis6 from 'ioredis-6';
 import { openRedis } from '../../../../lib/backends/redis/redis.options.js';
-import type { Ioredis } from '../../../../lib/backends/redis/client/redis.connections.js';
+import type { Ioredis } from '../../../../lib/backends/redis/client/client.source.js';
 import { describeLockBackend } from '../../../../lib/testing/index.js';
 import { listLeftoverKeys } from '../../../support/clients/leftover-keys.js';
 import { RedisCluster } from '../../../support/servers/redis-cluster.js';

@@ -10,7 +10,7 @@ import type { Clock } from '../../../core/time/clock.js';
 type MonotonicClock = Pick<Clock, 'mono'>;
 
 /** The methods that have one key, in order. Only the first may be running. */
-class KeyQueue {
+class ReservationQueue {
   readonly #reservations = new Set<KeyReservation>();
   #finishedMs = 0;
   #runningSince: number | undefined;
@@ -53,10 +53,10 @@ class KeyQueue {
 
 /** The places of one method in the queues of its keys. */
 export class KeyReservation {
-  readonly #places: readonly { readonly queue: KeyQueue; readonly usedMsAtEntry: number }[];
+  readonly #places: readonly { readonly queue: ReservationQueue; readonly usedMsAtEntry: number }[];
   #isRunning = false;
 
-  constructor(queues: readonly KeyQueue[]) {
+  constructor(queues: readonly ReservationQueue[]) {
     this.#places = queues.map((queue) => ({ queue, usedMsAtEntry: queue.usedMs }));
     for (const queue of queues) queue.add(this);
   }
@@ -88,8 +88,8 @@ export class KeyReservation {
   }
 }
 
-export class KeyQueues {
-  readonly #byKey = new Map<string, KeyQueue>();
+export class ReservationQueues {
+  readonly #byKey = new Map<string, ReservationQueue>();
 
   constructor(private readonly clock: MonotonicClock) {}
 
@@ -98,8 +98,8 @@ export class KeyQueues {
     return new KeyReservation(keys.map((key) => this.#byKey.get(key) ?? this.#createQueue(key)));
   }
 
-  #createQueue(key: string): KeyQueue {
-    const queue = new KeyQueue(key, this.clock, () => this.#byKey.delete(key));
+  #createQueue(key: string): ReservationQueue {
+    const queue = new ReservationQueue(key, this.clock, () => this.#byKey.delete(key));
     this.#byKey.set(key, queue);
     return queue;
   }

@@ -3,15 +3,12 @@ import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { TIMEOUT_SHARES } from '../../../core/contract/timeout-shares.js';
 import { systemClock } from '../../../core/time/clock.js';
 import { withTimeout } from '../../../core/time/watchdog.js';
+import type { ClientSource } from '../client/client.source.js';
+import { ReadyClient } from '../client/ready.client.js';
+import type { RedisClient } from '../client/redis.client.js';
+import { isSentinelTimeout } from '../client/redis.errors.js';
+import { ReplicatedClient } from '../client/replicated.client.js';
 import { FailoverGate, usesSentinel } from '../sentinel/failover.gate.js';
-import type { OnReadOnly } from './connection.settings.js';
-import { ReadyClient } from './ready.client.js';
-import type { RedisClient } from './redis.client.js';
-import { isSentinelTimeout } from './redis.errors.js';
-import { ReplicatedClient } from './replicated.client.js';
-
-/** The ioredis exports that the backend uses. They are passed in because ioredis is an optional dependency. */
-export type Ioredis = Pick<typeof import('ioredis'), 'Redis' | 'Cluster'>;
 
 /**
  * Selects the connection for an operation when `minReplicas` is set. Renewals must not wait for the replication of a
@@ -19,15 +16,6 @@ export type Ioredis = Pick<typeof import('ioredis'), 'Redis' | 'Cluster'>;
  * overtake the grant.
  */
 export type ConnectionRole = 'grants' | 'renewals' | 'releases';
-
-/** Provides the clients of a backend. The backend closes only the clients that it creates. */
-export interface ClientSource {
-  /** Creates a client for the exclusive use of the backend, with the given operation timeout. */
-  create(timeoutMs: number, onReadOnly?: OnReadOnly): RedisClient;
-  readonly isCluster: boolean;
-  /** The client that the user passed in, if any. The backend sends commands through it and never closes it. */
-  readonly userClient?: RedisClient | undefined;
-}
 
 export interface ConnectionsOptions {
   /** How many replicas must acknowledge grants and renewals. If above 0, both get a dedicated connection. */

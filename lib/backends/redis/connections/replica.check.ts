@@ -1,4 +1,4 @@
-import { isErrorReply } from './redis.errors.js';
+import { isErrorReply } from '../client/redis.errors.js';
 import type { RedisConnections } from './redis.connections.js';
 
 /**
