@@ -1,4 +1,5 @@
 import { Contender } from '../support/processes/contender.js';
+import { now, periodSince } from '../support/timing/period.js';
 import { retryOnStall, TimingFailure } from '../support/timing/retry-on-stall.js';
 import { timeoutForRounds, rounds } from '../support/rounds.js';
 import { withSchedulerDelay } from '../support/timing/scheduler-delay.js';
@@ -40,9 +41,9 @@ describe.each(['sqlite', 'redis', 'postgres', 'mariadb'] as const)('%s: kill -9 
   });
 
   /** Kills a holder, and returns how long after the end of its lease the waiter got the key, in ms. */
-  async function killHolder(waiter: Contender, tokens: bigint[], resetStall: () => Promise<unknown>): Promise<number> {
+  async function killHolder(waiter: Contender, tokens: bigint[]): Promise<number> {
     const holder = await startContender();
-    await resetStall();
+    const startedAt = now();
     const held = await holder.acquire('order', HOLDER_OPTIONS);
     const deadlines = [await holder.heldUntil()];
     const waiting = waiter.acquire('order', WAITER_OPTIONS);
@@ -51,6 +52,7 @@ describe.each(['sqlite', 'redis', 'postgres', 'mariadb'] as const)('%s: kill -9 
     const cpuWaitMs = watchCpuWait([...serverPids, waiter.pid]);
     await holder.kill();
     const stored = await backend.lease('order');
+    const untilRead = periodSince(startedAt);
     const next = await waiting;
     const cpuDelayMs = cpuWaitMs();
     await waiter.release();
@@ -61,7 +63,10 @@ describe.each(['sqlite', 'redis', 'postgres', 'mariadb'] as const)('%s: kill -9 
       tokens.push(BigInt(token));
     }
     if (stored.token !== BigInt(held.token))
-      throw new TimingFailure('The lease ended before the test could read it', { pauseMs: FATAL_PAUSE_MS });
+      throw new TimingFailure('The lease ended before the test could read it', {
+        pauseMs: FATAL_PAUSE_MS,
+        during: [untilRead],
+      });
     // A token is the backend's clock at the time of the grant, in µs.
     expect(Number(BigInt(next.token) / 1000n)).toBeGreaterThanOrEqual(stored.endsAt);
     return next.wallMs - stored.endsAt - cpuDelayMs;
@@ -74,13 +79,13 @@ describe.each(['sqlite', 'redis', 'postgres', 'mariadb'] as const)('%s: kill -9 
       // Opens the waiter's connections before the first short lease starts.
       await waiter.acquire('warm-up', WAITER_OPTIONS);
       await waiter.release();
-      const lateMs: number[] = [];
       const tokens: bigint[] = [];
-      const { delayMs } = await withSchedulerDelay(async () => {
-        for (let round = 0; round < ROUNDS; round++)
-          lateMs.push(await retryOnStall((resetStall) => killHolder(waiter, tokens, resetStall)));
-      });
-      expect(Math.max(...lateMs)).toBeLessThanOrEqual(25 + 3 * delayMs);
+      for (let round = 0; round < ROUNDS; round++) {
+        const { result: lateMs, delayMs } = await withSchedulerDelay(() =>
+          retryOnStall(() => killHolder(waiter, tokens)),
+        );
+        expect(lateMs).toBeLessThanOrEqual(25 + 3 * delayMs);
+      }
     },
     timeoutForRounds(120_000),
   );

@@ -4,6 +4,7 @@ import {
   type SqlBackendFixture,
 } from '../support/fixtures/sql-backend.fixtures.js';
 import { Contender } from '../support/processes/contender.js';
+import { now, periodSince } from '../support/timing/period.js';
 import { assertInTime, retryOnStall } from '../support/timing/retry-on-stall.js';
 import { withSchedulerDelay } from '../support/timing/scheduler-delay.js';
 
@@ -25,20 +26,19 @@ describe.each(SQL_BACKEND_NAMES)('%s: kill -9 of a shared holder', (name) => {
   });
 
   it('grants the permit of a dead holder to the next waiter when its lease expires, and not before', async () => {
-    await retryOnStall(async (resetStall) => {
+    await retryOnStall(async () => {
       const victim = await Contender.start(backend.url);
       await alive!.acquire('partner', PERMIT);
-      await resetStall();
-      const startedAt = performance.now();
+      const startedAt = now();
       await victim.acquire('partner', PERMIT);
       const next = waiter!.acquire('partner', { ...PERMIT, lease: 5_000 });
       await victim.kill();
       const { delayMs } = await withSchedulerDelay(() => next);
-      const elapsedMs = performance.now() - startedAt;
-      expect(elapsedMs).toBeGreaterThanOrEqual(LEASE_MS - 5);
+      const handoff = periodSince(startedAt);
+      expect(handoff.until - handoff.from).toBeGreaterThanOrEqual(LEASE_MS - 5);
       for (const holder of [alive, waiter]) expect(await holder!.release()).toEqual({ released: true });
       // The holder may have renewed its lease just before it was killed.
-      assertInTime('The handoff of the permit', elapsedMs, 3 * LEASE_MS + 5 * delayMs);
+      assertInTime('The handoff of the permit', handoff, 3 * LEASE_MS + 5 * delayMs);
     });
   });
 });

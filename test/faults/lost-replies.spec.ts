@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { now, periodSince } from '../support/timing/period.js';
 import { pollUntil } from '../support/timing/poll-until.js';
 import { ensureConnected } from '../support/clients/ensure-connected.js';
 import { retryOnStall, TimingFailure } from '../support/timing/retry-on-stall.js';
@@ -38,6 +39,7 @@ describe.each(['redis', 'postgres', 'mariadb', 'zookeeper'] as const)('%s: lost 
         await locker.close();
       };
       await retryOnStall(async () => {
+        const startedAt = now();
         const counts: RoundCounts = { drops: 0, repeated: 0 };
         await Promise.all(Array.from({ length: CONCURRENCY }, () => runRounds(counts)));
         expect(counts.drops).toBe(ROUNDS);
@@ -46,6 +48,8 @@ describe.each(['redis', 'postgres', 'mariadb', 'zookeeper'] as const)('%s: lost 
         if (operation === 'acquire' && counts.repeated === 0)
           throw new TimingFailure('No request was retried in time', {
             delayMs: (backend.leaseMs * TIMELY_RETRY_FRACTION) / 2,
+            during: [periodSince(startedAt)],
+            withinMs: backend.leaseMs,
           });
       });
       await other.close();

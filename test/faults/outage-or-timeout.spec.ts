@@ -3,11 +3,13 @@ import { Locker } from 'nestjs-locked/core';
 import { redis } from 'nestjs-locked/redis';
 import { zookeeper } from 'nestjs-locked/zookeeper';
 import pg from 'pg';
+import { OPERATION_TIMEOUT_MS } from '../../lib/core/contract/deadline.js';
 import { QuorumFixture } from '../support/fixtures/quorum.fixture.js';
 import { SqlFixture } from '../support/fixtures/sql.fixture.js';
 import { TcpProxy } from '../support/proxy/tcp-proxy.js';
 import { RedisCluster } from '../support/servers/redis-cluster.js';
 import { type Server, startServer } from '../support/servers/start-server.js';
+import { now, type Period, periodSince } from '../support/timing/period.js';
 import { pollUntil } from '../support/timing/poll-until.js';
 import { retryOnStall, TimingFailure } from '../support/timing/retry-on-stall.js';
 
@@ -15,10 +17,18 @@ const call = (locker: Locker, key: string, wait = 30): Promise<string> =>
   locker.using(key, { wait, onBusy: () => 'busy', onUnavailable: () => 'unavailable' }, () => 'ran');
 
 /** A healthy server that the machine stalls for the whole threshold of 500 ms is an outage. */
-function expectNoOutage(getResults: () => Promise<string[]>): Promise<void> {
+function expectNoOutage(makeCalls: (watchedCall: typeof call) => Promise<unknown>): Promise<void> {
   return retryOnStall(async () => {
-    const outages = (await getResults()).filter((result) => result === 'unavailable').length;
-    if (outages > 0) throw new TimingFailure(`${String(outages)} calls saw an outage.`, { pauseMs: 400 });
+    const outages: Period[] = [];
+    await makeCalls(async (...args) => {
+      const calledAt = now();
+      const result = await call(...args);
+      // The call may report that the request of an earlier call is still unanswered.
+      if (result === 'unavailable') outages.push(periodSince(calledAt - OPERATION_TIMEOUT_MS));
+      return result;
+    });
+    if (outages.length > 0)
+      throw new TimingFailure(`${outages.length} calls saw an outage.`, { pauseMs: 400, during: outages });
   });
 }
 
@@ -45,7 +55,7 @@ describe('short waits on PostgreSQL', () => {
   afterAll(() => fixture.stop());
 
   it.each([500, 5_000])('see no outage when %d calls on free keys start together', async (length) => {
-    await expectNoOutage(() => Promise.all(Array.from({ length }, () => call(locker, randomUUID()))));
+    await expectNoOutage((watchedCall) => Promise.all(Array.from({ length }, () => watchedCall(locker, randomUUID()))));
   });
 
   it('see an outage on every key while the lock table is blocked', async () => {
@@ -80,12 +90,11 @@ describe('short waits on a Redis Cluster with one dead shard', () => {
     shard.signal('SIGSTOP');
     try {
       const isWatching = { value: true };
-      const watching = expectNoOutage(async () => {
+      const watching = expectNoOutage(async (watchedCall) => {
         const results = [];
-        do results.push(await call(locker!, healthy));
+        do results.push(await watchedCall(locker!, healthy));
         while (isWatching.value);
         expect(results).not.toContain('ran');
-        return results;
       });
       await untilUnavailable(() => call(locker!, dead));
       // These calls outlast the timeout of the first request.
@@ -114,10 +123,9 @@ describe('short waits on a quorum of three Redis servers', () => {
     await call(locker, 'connect', 15_000);
     fixture.server(3).signal('SIGSTOP');
     try {
-      await expectNoOutage(async () => {
-        const results = await repeat(40, () => call(locker, 'k'));
+      await expectNoOutage(async (watchedCall) => {
+        const results = await repeat(40, () => watchedCall(locker, 'k'));
         expect(results).not.toContain('ran');
-        return results;
       });
       fixture.server(2).signal('SIGSTOP');
       await untilUnavailable(() => call(locker, randomUUID()));

@@ -7,6 +7,7 @@ import { ENGINES, listClients, useBank } from '../../support/fencing/bank.fixtur
 import { type OpenClient, openClient } from '../../support/fencing/open-client.mjs';
 import { oneInQuickRun } from '../../support/rounds.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
+import { now, periodSince } from '../../support/timing/period.js';
 import { assertInTime, retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
 
 const LEASE_MS = 1_000;
@@ -49,10 +50,15 @@ describe.each(ENGINES)('a transfer on %s', (engine) => {
     let client: OpenClient;
     /** Resolves to `undefined` if the holder has crashed. */
     const nextMessage = async (): Promise<unknown> => (await messages.next()).value?.[0];
-    const expectWithinLease = async (expected: string): Promise<void> => {
+    const expectWithinLease = async (command: object, expected: string): Promise<void> => {
+      const sentAt = now();
+      holder.send(command);
       const message = await nextMessage();
       if (typeof message === 'object')
-        throw new TimingFailure('The holder failed without a pause', { delayMs: LEASE_MS / 2 });
+        throw new TimingFailure('The holder failed without a pause', {
+          delayMs: LEASE_MS / 2,
+          during: [periodSince(sentAt)],
+        });
       expect(message).toBe(expected);
     };
 
@@ -79,9 +85,8 @@ describe.each(ENGINES)('a transfer on %s', (engine) => {
     it.each(oneInQuickRun(index + ENGINES.indexOf(engine), CASES))('$title', ({ method, step, error }) =>
       retryOnStall(async () => {
         await bank.query('UPDATE accounts SET balance = 100');
-        holder.send({ method, step });
-        await expectWithinLease('pausing');
-        const startedAt = performance.now();
+        await expectWithinLease({ method, step }, 'pausing');
+        const startedAt = now();
         await locker.using(['account:1', 'account:3'], { wait: '20s' }, (leases) =>
           fencedTransaction(client.transactions, leases, async () => {
             const [from, to] = [await client.read(1), await client.read(3)];
@@ -89,15 +94,14 @@ describe.each(ENGINES)('a transfer on %s', (engine) => {
             await client.write(3, to + 80);
           }),
         );
-        const waitedMs = performance.now() - startedAt;
+        const takeover = periodSince(startedAt);
         holder.kill('SIGCONT');
         expect(await nextMessage()).toMatchObject({ failed: expect.any(String), ...error });
         expect(await bank.balances()).toEqual(method === 'fenced' ? [20, 100, 180] : [20, 180, 180]);
-        if (step !== 'idle') assertInTime('The next holder', waitedMs, LEASE_MS + 1_000);
+        if (step !== 'idle') assertInTime('The next holder', takeover, LEASE_MS + 1_000);
 
         // The holder's pool of one connection still works.
-        holder.send({ method: 'fenced' });
-        await expectWithinLease('committed');
+        await expectWithinLease({ method: 'fenced' }, 'committed');
       }),
     );
   });

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { serializeMetadata } from '../../../lib/core/recipes/refresh/cache.metadata.js';
 import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
+import { now, periodSince } from '../../support/timing/period.js';
 import { retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
 import { timeoutForRounds, rounds, firstInQuickRun } from '../../support/rounds.js';
 import { LEASE_BASED_BACKENDS, type LeaseBasedBackend } from '../../support/fixtures/contended-backends.js';
@@ -42,12 +43,13 @@ describe.each(firstInQuickRun(['redis', 'sqlite', 'postgres', 'mariadb'] as cons
       expected: { readonly loads: number; readonly value: string },
       request: (key: string) => Promise<RequestResult>,
     ): Promise<void> {
-      return retryOnStall(async (resetStall) => {
+      return retryOnStall(async () => {
         fleet = await RefreshFleet.start(backend.url, cache.adminUrl);
         const results: RequestResult[] = [];
         const reportedErrors = (): string[] => results.flatMap(({ errors }) => errors);
+        let requestedAt = now();
         while (results.length < count && reportedErrors().length === 0) {
-          await resetStall();
+          requestedAt = now();
           results.push(await request(randomUUID()));
         }
         // A duplicate load may start late, and closing waits for it.
@@ -58,7 +60,10 @@ describe.each(firstInQuickRun(['redis', 'sqlite', 'postgres', 'mariadb'] as cons
         }
         const errors = reportedErrors();
         if (errors.length > 0)
-          throw new TimingFailure(`${errors.length} errors, the first: ${errors[0]}`, { delayMs: FATAL_DELAY_MS });
+          throw new TimingFailure(`${errors.length} errors, the first: ${errors[0]}`, {
+            delayMs: FATAL_DELAY_MS,
+            during: [periodSince(requestedAt)],
+          });
       });
     }
 

@@ -1,7 +1,8 @@
 import { PostgresReplication } from '../../support/servers/postgres-replication.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
+import { now } from '../../support/timing/period.js';
 import { NO_VIOLATIONS } from './history.js';
-import { now, runScenario, SCENARIO_TIMEOUT_MS } from './scenario.js';
+import { runScenario, SCENARIO_TIMEOUT_MS } from './scenario.js';
 import { createShopTables } from './shop.js';
 
 describe('postgres', () => {

@@ -8,6 +8,7 @@
 
 import { printNote } from '../../support/print-note.js';
 import { startPostgres } from '../../support/servers/sql-server.js';
+import { now } from '../../support/timing/period.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { type Disruption, measureDisruption } from './disruption.js';
 import { type Call, findViolations, type Violations } from './history.js';
@@ -33,6 +34,8 @@ export interface Maintenance {
 export interface Outcome extends Disruption {
   readonly violations: Violations;
   readonly calls: readonly Call[];
+  /** The start of the operation. */
+  readonly operatedAt: number;
 }
 
 /** @throws Error if an instance crashes, prints something, or does not recover */
@@ -67,7 +70,7 @@ async function runInstances(maintenance: Maintenance, shopUrl: string): Promise<
     expect(Math.min(...reportHolds.map(({ startedAt }) => startedAt))).toBeLessThan(operatedAt);
     const disruption = measureDisruption(calls, operatedAt);
     printNote(`${expect.getState().currentTestName}: ${calls.length} calls, ${JSON.stringify(disruption)}`);
-    return { ...disruption, calls, violations: findViolations(calls, await readSales(shopUrl)) };
+    return { ...disruption, calls, operatedAt, violations: findViolations(calls, await readSales(shopUrl)) };
   } finally {
     await Promise.all(instances.map((instance) => instance.kill()));
   }
@@ -90,9 +93,4 @@ async function untilWorking(instances: readonly Instance[]): Promise<void> {
       await pollUntil(`instance ${index} completes a new ${kind}`, hasSucceeded, RECOVERY_TIMEOUT_MS);
     }
   }
-}
-
-/** The clock of {@link Call}. */
-export function now(): number {
-  return Number(process.hrtime.bigint()) / 1e6;
 }

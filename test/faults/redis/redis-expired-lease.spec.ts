@@ -1,5 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Lease } from '../../../lib/core/index.js';
+import { now, periodSince } from '../../support/timing/period.js';
 import { retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
 import { RedisFixture } from '../../support/fixtures/redis.fixture.js';
 
@@ -37,9 +38,13 @@ describe('redis: a lease expires while others wait', () => {
     let round = 0;
     await retryOnStall(async () => {
       const key = `k${round++}`;
+      const startedAt = now();
       const result = await shareAfterExpiry(key);
       if (result.states.some((state) => state !== 'held')) {
-        throw new TimingFailure('A reader could not renew its lease', { pauseMs: LEASE_MS / 6 });
+        throw new TimingFailure('A reader could not renew its lease', {
+          pauseMs: LEASE_MS / 6,
+          during: [periodSince(startedAt)],
+        });
       }
       expect(result.holderCount).toBe(3);
       expect(await fixture.locker().tryAcquire(key)).toBeDefined();

@@ -1,5 +1,6 @@
 import type { Contender } from '../../support/processes/contender.js';
 import { RedisFixture } from '../../support/fixtures/redis.fixture.js';
+import { now, periodSince } from '../../support/timing/period.js';
 import { retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
 import { timeoutForRounds, rounds } from '../../support/rounds.js';
 
@@ -25,6 +26,7 @@ describe('redis: SIGSTOP of a waiter that is then granted the key', () => {
       const round = async (): Promise<void> => {
         const [holder, head, next] = contenders;
         await holder.acquire('order', { ...OPTIONS, lease: 5_000 });
+        const queuedAt = now();
         const headWaiting = head.acquire('order', OPTIONS);
         await fixture.untilQueued('order', 1);
         const nextWaiting = next.acquire('order', { ...OPTIONS, lease: 2_000 });
@@ -32,6 +34,7 @@ describe('redis: SIGSTOP of a waiter that is then granted the key', () => {
         head.signal('SIGSTOP');
         await holder.release();
         const staleToken = await fixture.getToken('order');
+        const untilRead = periodSince(queuedAt);
         const nextGrant = await nextWaiting;
         head.signal('SIGCONT');
         // The process has read the stale notification once it queues again, or wrongly reports a grant.
@@ -45,7 +48,10 @@ describe('redis: SIGSTOP of a waiter that is then granted the key', () => {
         expect(BigInt(served.token)).toBeGreaterThan(BigInt(nextGrant.token));
         expect(BigInt(served.at)).toBeGreaterThan(releasedAt);
         if (BigInt(nextGrant.token) === staleToken) {
-          throw new TimingFailure('The first queue entry expired before the release', { delayMs: OPTIONS.lease / 2 });
+          throw new TimingFailure('The first queue entry expired before the release', {
+            delayMs: OPTIONS.lease / 2,
+            during: [untilRead],
+          });
         }
         expect(BigInt(nextGrant.token)).toBeGreaterThan(staleToken);
       };

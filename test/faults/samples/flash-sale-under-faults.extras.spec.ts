@@ -2,7 +2,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from '@jest/globals';
-import { MAX_ATTEMPTS, retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
+import { now, periodSince } from '../../support/timing/period.js';
+import { MAX_ATTEMPTS, type RequiredStall, retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
 import { IS_FULL_RUN, rounds, firstInQuickRun } from '../../support/rounds.js';
 import type { SaleRun } from '../../support/processes/flash-sale.js';
 import { SALE_BACKENDS, type SaleBackendKind } from './sale.backends.js';
@@ -29,6 +30,8 @@ const SCALE: Scale = {
 const MISSED_PAUSE = /sale ended before a worker could be paused/;
 /** An estimate of how long the other workers need to sell the remaining stock. */
 const SELL_OUT_MS = 1_000;
+/** An estimate of how long a busy machine needs to inject one fault. */
+const INJECTION_MS = 5_000;
 
 /** Covers all attempts of a sale, including the startup of its servers. */
 const TEST_TIMEOUT_MS = MAX_ATTEMPTS * (getSaleTimeout(SCALE) + 120_000);
@@ -70,27 +73,30 @@ describe('F01, F02, F40: a flash sale during which workers are killed and paused
 });
 
 function sell(kind: SaleBackendKind, mode: SaleRun['mode']): Promise<SaleUnderFaults> {
-  return retryOnStall(async () => {
-    const sale = await sellOnce(kind, mode);
-    if (mode !== 'locked' && sale.run.killed !== SCALE.faults)
-      throw new TimingFailure('The sale ended before the last worker was killed', { delayMs: SELL_OUT_MS });
-    return sale;
-  });
+  return retryOnStall(() => sellOnce(kind, mode));
 }
 
 async function sellOnce(kind: SaleBackendKind, mode: SaleRun['mode']): Promise<SaleUnderFaults> {
   const folder = await mkdtemp(join(tmpdir(), 'flash-sale-faults-'));
   try {
     const backend = await kind.start(folder);
+    const startedAt = now();
+    const getRequiredStall = (): RequiredStall => ({
+      delayMs: SELL_OUT_MS,
+      during: [periodSince(startedAt)],
+      withinMs: INJECTION_MS,
+    });
     try {
       const sale = await sellUnderFaults(backend, folder, mode, SCALE);
       if ('SALE_BUYERS' in process.env) printNote(`${kind.name}, ${mode}: ${JSON.stringify(sale)}`);
+      if (mode !== 'locked' && sale.run.killed !== SCALE.faults)
+        throw new TimingFailure('The sale ended before the last worker was killed', getRequiredStall());
       return sale;
     } catch (error) {
       if (!MISSED_PAUSE.test(String(error))) throw error;
       if (mode === 'locked')
         expect(await backend.database.readTotals()).toEqual({ sold: SCALE.stock, left: 0, duplicates: 0 });
-      throw new TimingFailure('The sale ended before a worker was paused', { delayMs: SELL_OUT_MS }, { cause: error });
+      throw new TimingFailure('The sale ended before a worker was paused', getRequiredStall(), { cause: error });
     } finally {
       await backend.server?.stop();
     }

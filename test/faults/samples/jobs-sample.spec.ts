@@ -4,11 +4,13 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import type { Results } from '../../../sample-app/demos/jobs/result.js';
 import { flashSale as npmStart, SALE_TIMEOUT_MS } from '../../support/processes/flash-sale.js';
+import { now, periodSince } from '../../support/timing/period.js';
 import { MAX_ATTEMPTS, retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
 
 /** The minimum number of ticks, which includes one kill and one pause. */
 const TICKS = 4;
-/** Ticks are 4 s apart. A takeover needs the lease (2 s), and each of the two runs needs 0.5 s. */
+const TICK_INTERVAL_MS = 4_000;
+/** What is left of that interval. A takeover needs the lease (2 s), and each of the two runs needs 0.5 s. */
 const SLACK_MS = 1_000;
 
 describe('npm start -- jobs', () => {
@@ -25,13 +27,18 @@ describe('npm start -- jobs', () => {
   /** Runs the demo. Retries after a machine stall, which can delay a tick until it is merged into the next one. */
   function runWithRetry(): Promise<{ readonly results: Results; readonly stderr: string }> {
     return retryOnStall(async () => {
+      const startedAt = now();
       const { code, stdout, stderr } = await runJobsDemo('--ticks', String(TICKS), '--json');
       // On failure, the diff shows the demo's output.
       expect(code === 0 ? '' : stdout + stderr).toBe('');
       const results = JSON.parse(stdout) as Results;
       expect(results.once).toMatchObject({ lost: 0, repeated: 0 });
       if (results.once.merged > 0)
-        throw new TimingFailure('A tick was merged into the next one', { delayMs: SLACK_MS });
+        throw new TimingFailure('A tick was merged into the next one', {
+          delayMs: SLACK_MS,
+          during: [periodSince(startedAt)],
+          withinMs: TICK_INTERVAL_MS,
+        });
       return { results, stderr };
     });
   }

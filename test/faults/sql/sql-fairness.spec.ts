@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Locker, type UsingOptions } from '../../../lib/core/index.js';
 import { type Engine, SqlFixture } from '../../support/fixtures/sql.fixture.js';
+import { now, periodSince } from '../../support/timing/period.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { ensureConnected } from '../../support/clients/ensure-connected.js';
 import { latency } from '../../support/proxy/toxics.js';
@@ -73,11 +74,15 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: fairness on a hot key', (eng
           await hot.untilGrants(1);
           await pause(phaseMs);
           const before = hot.grants;
+          const calledAt = now();
           const overtaken = await waiter.using(key, () => hot.grants - before);
           if (overtaken <= 3) return;
           // An undelayed waiter is overtaken at most twice, and each further grant takes two round trips.
           const delayMs = (overtaken - 3) * 2 * roundTripMs;
-          throw new TimingFailure(`The waiter was overtaken ${overtaken} times`, { delayMs });
+          throw new TimingFailure(`The waiter was overtaken ${overtaken} times`, {
+            delayMs,
+            during: [periodSince(calledAt)],
+          });
         } finally {
           await hot.stop();
         }

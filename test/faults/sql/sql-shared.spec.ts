@@ -11,6 +11,7 @@ import {
 import { acquireOrFail, createAcquireRequest } from '../../support/fixtures/sqlite-lock-file.js';
 import { COUNTER_SCRIPT, runCountersAndReaders, READER_SCRIPT } from '../../support/processes/counter-processes.js';
 import { timeoutForRounds, oneInQuickRun, rounds } from '../../support/rounds.js';
+import { now, periodSince } from '../../support/timing/period.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { assertInTime, retryOnStall } from '../../support/timing/retry-on-stall.js';
 
@@ -62,10 +63,10 @@ describe.each(SQL_BACKEND_NAMES)('%s: shared locks', (name) => {
       retryOnStall(async () => {
         key = randomUUID();
         const [served, trigger] = await round();
-        const since = performance.now();
+        const since = now();
         await trigger();
         await served;
-        assertInTime('Waking the waiter', performance.now() - since, NOTIFIED_WITHIN_MS);
+        assertInTime('Waking the waiter', periodSince(since), NOTIFIED_WITHIN_MS);
       });
 
     it('a waiting writer', async () => {

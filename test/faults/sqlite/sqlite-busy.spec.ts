@@ -2,7 +2,8 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LockFile, acquireOrFail, createAcquireRequest } from '../../support/fixtures/sqlite-lock-file.js';
-import { assertInTime, retryOnStall } from '../../support/timing/retry-on-stall.js';
+import { now, periodSince } from '../../support/timing/period.js';
+import { retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import { DEFAULT_SQLITE_DRIVER, SQLITE_ENGINES } from '../../support/clients/sqlite-engines.js';
 
@@ -44,13 +45,12 @@ describe.each(SQLITE_ENGINES)('F52: sqlite on %s: another program keeps the file
       await file.remove();
       file = await LockFile.create({ engine });
       await file.open().ping();
-      const { delayMs, limitMs } = await measureEventLoopDelay();
-      assertInTime('The longest turn of the event loop', delayMs, limitMs);
+      await expectResponsiveEventLoop();
     });
   });
 
-  /** Returns the longest event loop delay while every kind of operation waits, and the limit for that delay. */
-  async function measureEventLoopDelay(): Promise<{ delayMs: number; limitMs: number }> {
+  /** Checks the longest event loop delay while every kind of operation waits. */
+  async function expectResponsiveEventLoop(): Promise<void> {
     const backend = file.open();
     const [renewed, released, abandoned] = [
       await acquireOrFail(backend, { key: 'renewed' }),
@@ -62,6 +62,7 @@ describe.each(SQLITE_ENGINES)('F52: sqlite on %s: another program keeps the file
     await startWriting();
     const settled: string[] = [];
     const track = <T>(name: string, work: Promise<T>): Promise<T> => work.finally(() => settled.push(name));
+    const startedAt = now();
     const { result, delayMs } = await withSchedulerDelay(async () => {
       const operations = Promise.all([
         track('acquire', acquireOrFail(backend)),
@@ -81,7 +82,14 @@ describe.each(SQLITE_ENGINES)('F52: sqlite on %s: another program keeps the file
     expect(result[2]).toBe(true);
     expect(file.count("name = 'abandoned' AND owner IS NULL")).toBe(1);
     // SQLite's own busy timeout would have blocked the event loop for all of HOLD_MS.
-    return { delayMs, limitMs: 5 + 5 * baselineMs };
+    const limitMs = 5 + 5 * baselineMs;
+    if (delayMs < limitMs) return;
+    const message = `A turn of the event loop took ${Math.round(delayMs)} ms, and the limit is ${Math.round(limitMs)} ms`;
+    throw new TimingFailure(message, {
+      delayMs: delayMs - limitMs,
+      during: [periodSince(startedAt)],
+      withinMs: delayMs,
+    });
   }
 
   it('fails with a transient, not-applied error if the file stays locked for too long', async () => {

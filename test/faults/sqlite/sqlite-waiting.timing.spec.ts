@@ -16,9 +16,9 @@ describe.each(SQLITE_ENGINES)('sqlite on %s: waking waiters', (engine) => {
 
   it(`wakes a waiter in another process whenever the release happens, ${ROUNDS} times`, async () => {
     const [holder, waiter] = await Promise.all([Contender.start(file.url), Contender.start(file.url)]);
-    const waited: number[] = [];
-    const { delayMs } = await withSchedulerDelay(async () => {
-      for (let round = 0; round < ROUNDS; round++) {
+    const waitsWithoutDelay: number[] = [];
+    for (let round = 0; round < ROUNDS; round++) {
+      const { result: waitedMs, delayMs } = await withSchedulerDelay(async () => {
         await holder.acquire('order', { lease: 60_000, wait: 5_000 });
         const waiting = waiter.acquire('order', { lease: 60_000, wait: 5_000 });
         // Varies the release: before the waiter's attempt, between the attempt and its wait marker, or after both.
@@ -26,12 +26,13 @@ describe.each(SQLITE_ENGINES)('sqlite on %s: waking waiters', (engine) => {
         await holder.release();
         const releasedAt = performance.now();
         await waiting;
-        waited.push(performance.now() - releasedAt);
-        await waiter.release();
-      }
-    });
+        return performance.now() - releasedAt;
+      });
+      waitsWithoutDelay.push(waitedMs - delayMs);
+      await waiter.release();
+    }
     await Promise.all([holder.kill(), waiter.kill()]);
     // Without a notification, a waiter polls after about a second, and never before 750 ms.
-    expect(Math.max(...waited)).toBeLessThan(500 + delayMs);
+    expect(Math.max(...waitsWithoutDelay)).toBeLessThan(500);
   }, 60_000);
 });

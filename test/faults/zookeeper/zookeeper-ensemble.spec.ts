@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { Locker } from '../../../lib/core/index.js';
+import { now, periodSince } from '../../support/timing/period.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { ensureConnected } from '../../support/clients/ensure-connected.js';
 import type { Contender } from '../../support/processes/contender.js';
@@ -35,18 +36,17 @@ describe('zookeeper: an ensemble', () => {
     await other.using(`${key}-other`, () => Promise.resolve());
     await pollUntil('the waiter is queued', async () => (await fixture.queueLength(key)) === 2);
     let killed: ZookeeperServer | undefined;
-    await retryOnStall(async (resetStall) => {
+    await retryOnStall(async () => {
       await killed?.restart('kept');
       if (killed) await fixture.ensemble.untilAllServing();
       const leader = (killed = await fixture.ensemble.leader());
-      await resetStall();
-      const { result: tookMs, delayMs } = await withSchedulerDelay(async () => {
-        const since = performance.now();
+      const { result: recovery, delayMs } = await withSchedulerDelay(async () => {
+        const since = now();
         await leader.kill();
         await pollUntil('a lock is granted', () => other.using(`${key}-other`, OPTIONS, () => Promise.resolve(true)));
-        return performance.now() - since;
+        return periodSince(since);
       });
-      assertInTime('The first grant after the kill', tookMs, 1_000 + 10 * delayMs);
+      assertInTime('The first grant after the kill', recovery, 1_000 + 10 * delayMs);
     });
     expect(lease.signal.aborted).toBe(false);
     expect(await lease.release()).toEqual({ released: true });

@@ -1,3 +1,4 @@
+import { now, periodSince } from '../../support/timing/period.js';
 import { retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
 import { randomUUID } from 'node:crypto';
 import { TICK_MS } from '../../support/servers/zookeeper-definition.js';
@@ -21,13 +22,10 @@ describe('zookeeper: kill -9 of the holder', () => {
   }, 120_000);
   afterAll(() => fixture.stop());
 
-  async function killHolder(
-    waiters: readonly [Contender, Contender],
-    resetStall: () => Promise<unknown>,
-  ): Promise<void> {
+  async function killHolder(waiters: readonly [Contender, Contender]): Promise<void> {
     const key = randomUUID();
     const holder = await fixture.contender();
-    await resetStall();
+    const startedAt = now();
     const held = await holder.acquire(key, OPTIONS);
     const deadlines = [await holder.heldUntil()];
     const first = waiters[0].acquire(key, OPTIONS);
@@ -38,6 +36,7 @@ describe('zookeeper: kill -9 of the holder', () => {
     const second = waiters[1].acquire(key, OPTIONS).finally(() => (isSecondGranted = true));
     const areBothQueued = isFirstQueued && (await isQueuedBeforeGrant(3));
     deadlines.push(await holder.heldUntil());
+    const untilKill = periodSince(startedAt);
     const { result, delayMs } = await withSchedulerDelay(async () => {
       const since = performance.now();
       await holder.kill();
@@ -53,7 +52,10 @@ describe('zookeeper: kill -9 of the holder', () => {
     await waiters[1].release();
     expect(await fixture.queue(key)).toEqual([]);
     if (!areBothQueued || deadlines.includes(0n))
-      throw new TimingFailure('The holder lost its lock before it was killed', { pauseMs: FATAL_PAUSE_MS });
+      throw new TimingFailure('The holder lost its lock before it was killed', {
+        pauseMs: FATAL_PAUSE_MS,
+        during: [untilKill],
+      });
     // The server rounds the expiry of a session up to its next tick.
     expect(result.tookMs).toBeLessThan(SESSION_MS + 2 * TICK_MS + 250 + 5 * delayMs);
   }
@@ -64,7 +66,7 @@ describe('zookeeper: kill -9 of the holder', () => {
       // A long session keeps the waiters in the queue if the machine stalls.
       const longSessionUrl = `${fixture.server.url}?session=30s`;
       const waiters = [await fixture.contender(longSessionUrl), await fixture.contender(longSessionUrl)] as const;
-      for (let round = 0; round < ROUNDS; round++) await retryOnStall((resetStall) => killHolder(waiters, resetStall));
+      for (let round = 0; round < ROUNDS; round++) await retryOnStall(() => killHolder(waiters));
     },
     timeoutForRounds(120_000),
   );

@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { randomUUID } from 'node:crypto';
 import { type AcquireRequest, isBusy } from '../../../lib/core/contract/backend.js';
+import { now, periodSince } from '../../support/timing/period.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { untilLost } from '../../support/until-lost.js';
 import { retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
@@ -48,6 +49,7 @@ describe('zookeeper: proof that a session is alive', () => {
     await retryOnStall(async () => {
       const lease = await locker.acquire(key, { wait: '20s' });
       const handshakes = countHandshakes(proxy);
+      const blockedAt = now();
       // Blocks for longer than the lease is valid, but for less than the session timeout.
       blockEventLoop(lease.remainingMs + 1);
       expect(await untilLost(lease)).toMatchObject({ code: 'LOCK_LOST' });
@@ -56,7 +58,12 @@ describe('zookeeper: proof that a session is alive', () => {
       expect(await next.release()).toEqual({ released: true });
       // The client gives the session up unless a heartbeat is answered within the safety margin, a fifteenth of the
       // session. The client and the server can each use half of that.
-      if (handshakes() > 0) throw new TimingFailure('The session ended with the lease', { delayMs: SESSION_MS / 30 });
+      if (handshakes() > 0)
+        throw new TimingFailure('The session ended with the lease', {
+          delayMs: SESSION_MS / 30,
+          during: [periodSince(blockedAt)],
+          withinMs: SESSION_MS / 15,
+        });
     });
   }, 120_000);
 

@@ -1,6 +1,7 @@
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { now, periodSince } from '../timing/period.js';
 import { MAX_ATTEMPTS, retryOnStall, TimingFailure } from '../timing/retry-on-stall.js';
 import { flashSale, SALE_TIMEOUT_MS } from './flash-sale.js';
 
@@ -11,6 +12,8 @@ export const SALE_TEST_TIMEOUT_MS = MAX_ATTEMPTS * SALE_TIMEOUT_MS + 60_000;
 
 /** A shorter delay can neither end the shop's lease (2 s) nor exhaust a buyer's wait timeout (5 s). */
 const FATAL_DELAY_MS = 1_000;
+/** The wait timeout and the lease. */
+const LONGEST_ORDER_MS = 7_000;
 
 /** Gives the enclosing `describe` block a temporary folder, and functions that run the flash sale in it. */
 export function useSale() {
@@ -26,13 +29,19 @@ export function useSale() {
 
   const saleInTime = (...args: string[]) =>
     retryOnStall(async () => {
+      const startedAt = now();
       const result = await sale(...args);
       const [, locked] = result.runs();
       const { sold = NaN, left = NaN, errors = NaN, staleWrites = [] } = locked ?? {};
       expect(locked).toMatchObject({ oversold: 0, duplicates: 0 });
       expect(sold + left).toBe(Number(args[args.indexOf('--stock') + 1]));
       expect(staleWrites).not.toContain('written');
-      if (errors > 0) throw new TimingFailure(`${errors} orders failed with the lock`, { delayMs: FATAL_DELAY_MS });
+      if (errors > 0)
+        throw new TimingFailure(`${errors} orders failed with the lock`, {
+          delayMs: FATAL_DELAY_MS,
+          during: [periodSince(startedAt)],
+          withinMs: LONGEST_ORDER_MS,
+        });
       return result;
     });
 

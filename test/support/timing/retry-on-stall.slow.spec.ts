@@ -1,10 +1,17 @@
 import { assertInTime, createRetryOnStall, TimingFailure } from './retry-on-stall.js';
-import type { Stall } from './stall-monitor.js';
+import type { Stall, StallHistory } from './stall-history.js';
+
+const STALLED_CALL = { from: 0, until: 1_000 };
+const LATER_CALL = { from: 5_000, until: 6_000 };
 
 /** Each round throws the given errors, one per attempt, and then passes. */
 function setUp(stall: Stall) {
   const recorded: string[] = [];
-  const monitor = { take: () => Promise.resolve(stall), stop: () => Promise.resolve() };
+  const history: StallHistory = {
+    pauses: [{ from: 0, until: stall.pauseMs }],
+    cpuSamples: [{ ...STALLED_CALL, waits: new Map([['thread', stall.delayMs]]) }],
+  };
+  const monitor = { read: () => Promise.resolve(history), stop: () => Promise.resolve() };
   const retryOnStall = createRetryOnStall(
     () => monitor,
     (reason) => recorded.push(reason),
@@ -19,8 +26,8 @@ function setUp(stall: Stall) {
 }
 
 const LONG_STALL = { pauseMs: 1e9, delayMs: 1e9 };
-const expired = new TimingFailure('The lease expired', { pauseMs: 100 });
-const slow = new TimingFailure('The grant was slow', { delayMs: 100 });
+const expired = new TimingFailure('The lease expired', { pauseMs: 100, during: [STALLED_CALL] });
+const slow = new TimingFailure('The grant was slow', { delayMs: 100, during: [STALLED_CALL] });
 
 describe('retryOnStall', () => {
   it.each([
@@ -39,6 +46,16 @@ describe('retryOnStall', () => {
     const { run, recorded } = setUp(stall);
     await expect(run(failure)).rejects.toThrow('No stall explains this failure');
     expect(recorded).toEqual([]);
+  });
+
+  it.each([
+    ['the stall hit another call', [LATER_CALL]],
+    ['the stall hit only one of two failed calls', [STALLED_CALL, LATER_CALL]],
+    ['the failure names no call', []],
+  ])('fails if %s', async (_, during) => {
+    const { run } = setUp({ pauseMs: 900, delayMs: 900 });
+    const failure = new TimingFailure('Calls failed', { delayMs: 100, during });
+    await expect(run(failure)).rejects.toThrow('No stall explains this failure');
   });
 
   it('never retries another error, however long the stall', async () => {
@@ -61,12 +78,12 @@ describe('retryOnStall', () => {
 
 describe('assertInTime', () => {
   it('passes below the limit', () => {
-    expect(() => assertInTime('The grant', 99, 100)).not.toThrow();
+    expect(() => assertInTime('The grant', { from: 10, until: 109 }, 100)).not.toThrow();
   });
 
   it('requires a delay as long as the excess', () => {
-    expect(() => assertInTime('The grant', 130, 100)).toThrow(
-      expect.objectContaining({ explainedBy: { delayMs: 30 } }),
+    expect(() => assertInTime('The grant', { from: 10, until: 140 }, 100)).toThrow(
+      expect.objectContaining({ explainedBy: { delayMs: 30, during: [{ from: 10, until: 140 }] } }),
     );
   });
 });

@@ -1,17 +1,11 @@
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
+import { now, type Period } from './period.js';
+import type { CpuSample, StallHistory } from './stall-history.js';
 
-/** How much the machine delayed a test, in ms. */
-export interface Stall {
-  /** The longest single pause of an idle thread. Only such a pause explains an expired lease or a missed heartbeat. */
-  readonly pauseMs: number;
-  /** The total time that the most delayed thread waited for a CPU, or `pauseMs` if that is longer. Explains slow progress. */
-  readonly delayMs: number;
-}
-
-/** A process that exits takes its counters with it, so they are sampled while it runs. */
-const SAMPLE_INTERVAL_MS = 500;
+/** A CPU wait this close to a call may count for it. A shorter interval would itself load the machine. */
+const SAMPLE_INTERVAL_MS = 250;
 
 /**
  * Measures stalls of the machine without looking at the code under test. Code that sleeps, hangs or blocks its own event loop does not
@@ -20,17 +14,16 @@ const SAMPLE_INTERVAL_MS = 500;
 export class StallMonitor {
   readonly #probe = new Worker(new URL('./stall-probe.worker.mjs', import.meta.url), { execArgv: [] });
   readonly #sampler = setInterval(() => this.#sample(), SAMPLE_INTERVAL_MS);
-  #baseline = new Map<string, number>();
-  #cpuWaitMs = 0;
+  readonly #cpuSamples: CpuSample[] = [];
+  #sampledAt = now();
+  #totalWaits = readCpuWaits([process.pid]);
 
-  /** Returns the stall since the previous call, and starts a new measurement. */
-  async take(): Promise<Stall> {
+  /** Returns all stalls so far. Call it once before the test, to wait until the probe is running. */
+  async read(): Promise<StallHistory> {
     this.#probe.postMessage('read');
-    const [pauseMs] = (await once(this.#probe, 'message')) as [number];
-    this.#baseline = this.#sample();
-    const delayMs = Math.max(pauseMs, this.#cpuWaitMs);
-    this.#cpuWaitMs = 0;
-    return { pauseMs, delayMs };
+    const [pauses] = (await once(this.#probe, 'message')) as [Period[]];
+    this.#sample();
+    return { pauses, cpuSamples: [...this.#cpuSamples] };
   }
 
   async stop(): Promise<void> {
@@ -38,10 +31,13 @@ export class StallMonitor {
     await this.#probe.terminate();
   }
 
-  #sample(): Map<string, number> {
-    const waits = readCpuWaits([process.pid]);
-    this.#cpuWaitMs = Math.max(this.#cpuWaitMs, ...increases(this.#baseline, waits));
-    return waits;
+  #sample(): void {
+    const sampledAt = now();
+    const totalWaits = readCpuWaits([process.pid]);
+    // This thread can stall while it reads, so the sample includes the time of both readings.
+    this.#cpuSamples.push({ from: this.#sampledAt, until: now(), waits: increases(this.#totalWaits, totalWaits) });
+    this.#sampledAt = sampledAt;
+    this.#totalWaits = totalWaits;
   }
 }
 
@@ -52,7 +48,7 @@ export class StallMonitor {
  */
 export function watchCpuWait(pids: readonly number[]): () => number {
   const baseline = readCpuWaits(pids);
-  return () => increases(baseline, readCpuWaits(pids)).reduce((sum, ms) => sum + ms, 0);
+  return () => [...increases(baseline, readCpuWaits(pids)).values()].reduce((sum, ms) => sum + ms, 0);
 }
 
 /** The pids of the direct children of this process. */
@@ -60,8 +56,8 @@ export function childPids(): number[] {
   return threadsOf(process.pid).flatMap((thread) => numbersIn(`/proc/self/task/${thread}/children`));
 }
 
-function increases(before: ReadonlyMap<string, number>, after: ReadonlyMap<string, number>): number[] {
-  return [...after].map(([thread, ms]) => ms - (before.get(thread) ?? 0));
+function increases(before: ReadonlyMap<string, number>, after: ReadonlyMap<string, number>): Map<string, number> {
+  return new Map([...after].map(([thread, ms]) => [thread, ms - (before.get(thread) ?? 0)]));
 }
 
 /** Returns the time that each thread has spent in the run queue, in ms, by thread id. */

@@ -13,6 +13,7 @@ import {
   createStock,
   Stock,
 } from '../../../support/fencing/fencing.fixture.js';
+import { now, periodSince } from '../../../support/timing/period.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
 import { assertInTime, retryOnStall } from '../../../support/timing/retry-on-stall.js';
 
@@ -113,9 +114,9 @@ describe.each(SQLITE_DRIVER_NAMES)('SQLite transactions within one process, on %
     await other.query('BEGIN IMMEDIATE');
     const transactions = [fencedTransaction(dataSource, lease, sell(id)), plainTransaction(dataSource, sell(id))];
     await retryOnStall(async () => {
-      const since = performance.now();
+      const since = now();
       for (let turn = 0; turn < 10; turn++) await sleep(5);
-      assertInTime('Running ten timers of 5 ms', performance.now() - since, 200);
+      assertInTime('Running ten timers of 5 ms', periodSince(since), 200);
     });
     await other.query('COMMIT');
     await Promise.all(transactions);

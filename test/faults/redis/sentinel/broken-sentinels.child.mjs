@@ -15,6 +15,7 @@ while (warnings.length === 0) {
   await pause(50);
 }
 
-const closingAt = performance.now();
+const now = () => Number(process.hrtime.bigint()) / 1e6;
+const closingAt = now();
 await locker.close();
-process.once('exit', () => console.log(JSON.stringify({ warnings, exitMs: performance.now() - closingAt })));
+process.once('exit', () => console.log(JSON.stringify({ warnings, exit: { from: closingAt, until: now() } })));

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import * as ioredis from 'ioredis';
 import { runNode } from '../../../support/processes/run-node.js';
+import type { Period } from '../../../support/timing/period.js';
 import { assertInTime, retryOnStall } from '../../../support/timing/retry-on-stall.js';
 import { SentinelFixture } from './sentinel.fixture.js';
 import { startTlsSentinel } from './tls-sentinel.js';
@@ -23,9 +24,9 @@ async function expectOnlyWarning(options: object, reasons: readonly string[]): P
   const results = await Promise.all(['ioredis', 'ioredis-6'].map((driver) => runNode([CHILD, driver, connection])));
   for (const result of results) {
     expect(result).toEqual({ code: 0, output: expect.stringMatching(/^\{.*\}\n$/) });
-    const { warnings, exitMs } = JSON.parse(result.output) as { warnings: string[]; exitMs: number };
+    const { warnings, exit } = JSON.parse(result.output) as { warnings: string[]; exit: Period };
     expect(warnings).toEqual([expect.stringMatching(reasons.join('.*'))]);
-    assertInTime('The exit', exitMs, 300);
+    assertInTime('The exit', exit, 300);
   }
 }
 

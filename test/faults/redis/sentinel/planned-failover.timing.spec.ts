@@ -4,6 +4,7 @@ import { redis, redisQuorum } from '../../../../lib/backends/redis/index.js';
 import type { AcquireRequest, Hold } from '../../../../lib/core/index.js';
 import type { DeploymentOptions } from '../../../support/servers/redis-sentinel.js';
 import { type RedisServer, startRedis } from '../../../support/servers/redis-server.js';
+import { now, periodSince } from '../../../support/timing/period.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
 import { assertInTime, retryOnStall } from '../../../support/timing/retry-on-stall.js';
 import { DRIVERS, SentinelFixture } from './sentinel.fixture.js';
@@ -15,12 +16,7 @@ const TIMEOUT_MS = 120_000;
 const HOUR_MS = 3_600_000;
 
 function onDeployment(driver: typeof ioredis5, options: DeploymentOptions, test: Test): Promise<void> {
-  return retryOnStall((resetStall) =>
-    SentinelFixture.use(driver, options, async (fixture) => {
-      await resetStall();
-      await test(fixture);
-    }),
-  );
+  return retryOnStall(() => SentinelFixture.use(driver, options, test));
 }
 
 describe.each(DRIVERS)('SENTINEL FAILOVER on %s', (_name, driver) => {
@@ -144,10 +140,10 @@ describe('a failover', () => {
       await fixture.untilWatched([leader]);
       await (await fixture.deployment.master()).kill();
       await fixture.switchOver(leader, leader);
-      const promotedAt = performance.now();
+      const promotedAt = now();
       await locker.using('after', () => undefined);
       // The driver waits for up to 400 ms between its attempts. The leader announces the switch after 1 s or more.
-      assertInTime('The recovery', performance.now() - promotedAt, 700);
+      assertInTime('The recovery', periodSince(promotedAt), 700);
     }),
     TIMEOUT_MS,
   );
@@ -180,18 +176,18 @@ describe('a failover that promotes no replica', () => {
         const firstConnectionId = await getConnectionId();
 
         await startStuckFailover(fixture, 60_000);
-        const pausedAt = performance.now();
+        const pausedAt = now();
         await expect(hold.renew?.(HOUR_MS)).rejects.toMatchObject({
           transient: true,
           cause: { message: expect.stringContaining('Failover in progress') },
         });
         await pollUntil('scripts are sent again', async () => (await backend.inspect?.('kept'))?.length === 1);
-        const pauseMs = performance.now() - pausedAt;
+        const paused = periodSince(pausedAt);
 
         expect(await master.administer((admin) => admin.pttl('lock:renewed'))).toBeLessThan(HOUR_MS / 2);
         expect(await getConnectionId()).not.toBe(firstConnectionId);
         expect(await lease.release()).toEqual({ released: true });
-        assertInTime('The pause', pauseMs, 3_500);
+        assertInTime('The pause', paused, 3_500);
       }),
     TIMEOUT_MS,
   );
@@ -202,9 +198,9 @@ describe('a failover that promotes no replica', () => {
       onDeployment(ioredis5, {}, async (fixture) => {
         const locker = await fixture.connect();
         await startStuckFailover(fixture, 500);
-        const pausedAt = performance.now();
+        const pausedAt = now();
         await locker.using('order', () => undefined);
-        assertInTime('The pause', performance.now() - pausedAt, 1_500);
+        assertInTime('The pause', periodSince(pausedAt), 1_500);
       }),
     TIMEOUT_MS,
   );

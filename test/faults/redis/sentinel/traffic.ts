@@ -1,29 +1,31 @@
 import { randomUUID } from 'node:crypto';
 import type { Lease, Locker } from '../../../../lib/core/index.js';
 import type { RedisServer } from '../../../support/servers/redis-server.js';
+import { now, type Period, periodSince } from '../../../support/timing/period.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
 import { TimingFailure } from '../../../support/timing/retry-on-stall.js';
+import { getRequiredStall } from './failover-stall.js';
 
 const INTERVAL_MS = 25;
 const CALLS_AFTER_SWITCH = 10;
-/** A failover stalls calls for about 1.2 s, and a call gives up after 1.5 s. */
-const SPARE_MS = 250;
 
 /** Acquires 40 new keys a second, each with a single attempt, and keeps them. */
 class Traffic {
   readonly leases: Lease[] = [];
-  readonly errors: unknown[] = [];
+  readonly failedCalls: (Period & { readonly error: unknown })[] = [];
   readonly #calls: Promise<unknown>[] = [];
   readonly #timer: NodeJS.Timeout;
 
   constructor(locker: Locker) {
     const acquire = async (): Promise<void> => {
-      this.leases.push(await locker.acquire(randomUUID(), { wait: 0 }));
+      const calledAt = now();
+      try {
+        this.leases.push(await locker.acquire(randomUUID(), { wait: 0 }));
+      } catch (error) {
+        this.failedCalls.push({ ...periodSince(calledAt), error });
+      }
     };
-    this.#timer = setInterval(
-      () => this.#calls.push(acquire().catch((error: unknown) => this.errors.push(error))),
-      INTERVAL_MS,
-    );
+    this.#timer = setInterval(() => this.#calls.push(acquire()), INTERVAL_MS);
   }
 
   untilMoreLeases(count: number): Promise<void> {
@@ -57,11 +59,13 @@ export async function expectSafeFailover(
   } finally {
     await traffic.stop();
   }
-  const { leases, errors } = traffic;
+  const { leases, failedCalls } = traffic;
   const stored = await master.administer((admin) => admin.exists(leases.map(({ key }) => `lock:${key}`)));
   expect({ missingOnNewMaster: leases.length - stored }).toEqual({ missingOnNewMaster: 0 });
   const releases = await Promise.all(leases.map((lease) => lease.release()));
   expect(releases.filter(({ released }) => !released)).toEqual([]);
-  if (errors.length > 0 && !mayFailCalls)
-    throw new TimingFailure(`${errors.length} calls failed`, { delayMs: SPARE_MS }, { cause: errors[0] });
+  if (failedCalls.length > 0 && !mayFailCalls)
+    throw new TimingFailure(`${failedCalls.length} calls failed`, getRequiredStall(failedCalls), {
+      cause: failedCalls[0]?.error,
+    });
 }

@@ -4,12 +4,15 @@ import { describeLockBackend } from '../../../../lib/testing/index.js';
 import { CONCURRENT_RUNNER } from '../../../support/rounds.js';
 import { RedisPool } from '../../../support/servers/redis-pool.js';
 import type { RedisServer } from '../../../support/servers/redis-server.js';
+import { now, periodSince } from '../../../support/timing/period.js';
 import { retryOnStall, TimingFailure } from '../../../support/timing/retry-on-stall.js';
 
 /** A rule that fails an assertion is never retried, so the lease must outlast the pauses of a busy machine. */
 const LEASE_MS = 2_000;
 /** The two round trips of an acquire must fit into half of the lease. */
 const ROUND_TRIP_LIMIT_MS = LEASE_MS / 4;
+/** How long a failed rule may take to close its backends before it throws. */
+const CLEANUP_MS = 2_000;
 
 const pool = new RedisPool();
 afterAll(() => pool.stop());
@@ -35,7 +38,9 @@ function retryTimeouts(rule: () => Promise<void>): Promise<void> {
   return retryOnStall(() =>
     rule().catch((error: unknown) => {
       if (!(error instanceof LockBackendError && error.transient)) throw error;
-      throw new TimingFailure(error.message, { pauseMs: ROUND_TRIP_LIMIT_MS }, { cause: error });
+      // No request waits for longer than a lease.
+      const during = [periodSince(now() - LEASE_MS - CLEANUP_MS)];
+      throw new TimingFailure(error.message, { pauseMs: ROUND_TRIP_LIMIT_MS, during }, { cause: error });
     }),
   );
 }
