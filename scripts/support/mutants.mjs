@@ -1,5 +1,6 @@
 import { readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { SEED_NOTE_PREFIX } from '../../test/support/jest/seed-note.mjs';
 import { ROOT } from './script.mjs';
 
 /** The folder of the mutants. Each is a patch that introduces a bug, preceded by a description of that bug. */
@@ -45,6 +46,8 @@ export function findMatchingTests({ testResults }, { spec, pattern }) {
 
 const TIMED_OUT = /^thrown: "Exceeded timeout/;
 
+const isFailedAssertion = (message) => !TIMED_OUT.test(message) && !message.startsWith(SEED_NOTE_PREFIX);
+
 /**
  * Decides from Jest's results whether a mutant was killed. A matching test must fail an assertion. A spec that does not
  * load, a pattern without a match and a timeout do not count.
@@ -56,9 +59,7 @@ export function evaluateMutant(results, mutant) {
   if (tests.length === 0) return { isKilled: false, reason: 'no test matches the pattern' };
   const failed = tests.filter(({ status }) => status === 'failed');
   if (failed.length === 0) return { isKilled: false, reason: 'survived' };
-  const failedAssertions = failed.filter(
-    ({ failureMessages }) => !failureMessages.every((message) => TIMED_OUT.test(message)),
-  );
+  const failedAssertions = failed.filter(({ failureMessages }) => failureMessages.some(isFailedAssertion));
   if (failedAssertions.length === 0) return { isKilled: false, reason: 'the test only timed out' };
   return { isKilled: true, reason: `${failedAssertions.length} of ${tests.length} failed` };
 }

@@ -95,10 +95,23 @@ const FIXED_SEED = parseSeed(process.env['LOCKED_SEED']);
  * The seed for all random tests. Unless LOCKED_SEED sets it, the quick run always tests the same cases, and the full
  * run new ones each time.
  */
-export const SEED = FIXED_SEED ?? (IS_FULL_RUN ? randomInt(2 ** 31) : 1);
+export const SEED = FIXED_SEED ?? (IS_FULL_RUN ? randomInt(1, MAX_SEED + 1) : 1);
+reportSeed(SEED);
 
-/** The seed of the fault harness. Its default is the same in every run, because the fault report publishes it. */
-export const HARNESS_SEED = FIXED_SEED ?? 1;
+/**
+ * Returns the seed of the fault harness, which the failures of the current spec then report instead of `SEED`. Its default
+ * is the same in every run, because the fault report publishes it.
+ */
+export function useHarnessSeed(): number {
+  const seed = FIXED_SEED ?? 1;
+  reportSeed(seed);
+  return seed;
+}
+
+/** Sets the seed that jest/environment.mjs prints with each failure of the current spec. */
+function reportSeed(seed: number): void {
+  (globalThis as { seedInUse?: number }).seedInUse = seed;
+}
 
 /** Returns the fast-check parameters for a property. The quick run has a tenth of the cases. */
 export function propertyRuns(cases: number): { readonly numRuns: number; readonly seed: number } {

@@ -1,5 +1,5 @@
 import { recordStall } from '../../support/timing/retry-on-stall.js';
-import { HARNESS_SEED, IS_FULL_RUN, timeoutForRounds } from '../../support/rounds.js';
+import { IS_FULL_RUN, timeoutForRounds, useHarnessSeed } from '../../support/rounds.js';
 import type { Fault } from './faults/fault.js';
 import { formatRun, formatReplayCommand } from './report/format-run.js';
 import { runAndStore } from './report/run-and-store.js';
@@ -25,6 +25,7 @@ export function describeFaults(
   faults: readonly Fault[],
   { size = IS_FULL_RUN ? FULL_RUN_SIZE : QUICK_RUN_SIZE, leaseMs }: Settings = {},
 ): void {
+  const seed = useHarnessSeed();
   describe(title, () => {
     let cpuWatchers: CpuWatchers;
     let backend: RunningBackend;
@@ -44,7 +45,7 @@ export function describeFaults(
     it.each(faults)(
       '$id $name: $description',
       async (fault) => {
-        const options = { backend, fault, cpuWatchers, seed: HARNESS_SEED, leaseMs, ...size(fault, kind) };
+        const options = { backend, fault, cpuWatchers, seed, leaseMs, ...size(fault, kind) };
         const run = (await runAndStore([options], source))[0]!;
         if (run.stallExcuses > 0)
           recordStall(`${run.stallExcuses} timing checks were excused; the run was not retried`);

@@ -1,16 +1,8 @@
-import config, { PROJECT_OPTIONS } from '../../../jest.config.js';
-import { runNode } from '../../support/processes/run-node.js';
-
-/** Runs one of the files in `output-guard/` as a spec, with the project's Jest configuration. */
-function runFixture(name: string) {
-  const project = { ...PROJECT_OPTIONS, displayName: 'unit', testMatch: [`**/output-guard/${name}.fixture.ts`] };
-  const args = ['node_modules/jest/bin/jest.js', `--config=${JSON.stringify({ ...config, projects: [project] })}`];
-  return runNode(args, { env: { ...process.env, LOCKED_SKIP_BUILD: '1' } });
-}
+import { runFixture } from './run-fixture.js';
 
 describe('the output guard', () => {
   it('fails a spec whose tests pass but print, and lists the output', async () => {
-    const { code, output } = await runFixture('noisy');
+    const { code, output } = await runFixture('output-guard/noisy');
     expect(code).toBe(1);
     expect(output).toMatch(/^Tests: +1 passed, 1 total/m);
     const [, listed] = output.split('The spec printed unexpected output.');
@@ -28,7 +20,7 @@ describe('the output guard', () => {
   }, 120_000);
 
   it('passes a spec that allows its output, and hides that output', async () => {
-    const { code, output } = await runFixture('allowed');
+    const { code, output } = await runFixture('output-guard/allowed');
     expect({ code, output }).toEqual({
       code: 0,
       output: expect.not.stringMatching(/allowed (warning|log|message|text)/),

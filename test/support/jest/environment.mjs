@@ -1,8 +1,10 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { relative } from 'node:path';
 import { TestEnvironment } from 'jest-environment-node';
 import { listDeclaredNames } from '../../../scripts/requirements/declared.mjs';
 import { listRequirements } from '../../../scripts/support/projects.mjs';
 import { OutputGuard } from './output-guard.mjs';
+import { formatSeedNote } from './seed-note.mjs';
 
 /**
  * The storages that the current spec has used. Node visits every enabled storage for each promise in the process. After a few
@@ -24,30 +26,45 @@ function declareRequirements(project) {
 }
 
 /**
- * Jest's Node environment, which also fails a spec that prints unexpected output, and disables a spec's AsyncLocalStorage
- * instances when the spec ends.
+ * Jest's Node environment, which also fails a spec that prints unexpected output, prints the seed with every failure, and
+ * disables a spec's AsyncLocalStorage instances when the spec ends.
  */
 export default class Environment extends TestEnvironment {
   #guard;
+  #specPath;
+  #hasLoaded = false;
 
   constructor(config, context) {
     // Before the spec gets its copy of the variables.
     declareRequirements(config.projectConfig.displayName.name);
     super(config, context);
     this.#guard = new OutputGuard(this.global, context.console);
+    this.#specPath = relative(config.projectConfig.rootDir, context.testPath);
   }
 
-  async handleTestEvent({ name }, { unhandledErrors }) {
+  async handleTestEvent({ name, test }, { unhandledErrors }) {
+    if (name === 'run_start') this.#hasLoaded = true;
+    // A test also has the errors of its hooks, except those of `afterAll`, which count as unhandled.
+    if (name === 'test_done' && test.errors.length > 0) test.errors.push(this.#createSeedNote());
     if (name !== 'run_finish') return;
     const error = await this.#guard.finish();
     if (error) unhandledErrors.push(error);
+    if (unhandledErrors.length > 0) unhandledErrors.unshift(this.#createSeedNote());
   }
 
   async teardown() {
     // A spec that fails to load never gets to `run_finish`.
     await this.#guard.finish();
+    // Jest does not show the error of such a spec to the environment, so the note cannot be added to it.
+    if (!this.#hasLoaded) process.stderr.write(`${this.#specPath} did not load. ${this.#createSeedNote().message}\n`);
     await super.teardown();
     for (const storage of used) storage.disable();
     used.clear();
+  }
+
+  /** Jest prints the stack of an error, so that consists of the note alone. */
+  #createSeedNote() {
+    const note = formatSeedNote(this.global.seedInUse);
+    return Object.assign(new Error(note), { stack: note });
   }
 }

@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { evaluateMutant, readMutants } from '../../../scripts/support/mutants.mjs';
+import { formatSeedNote } from '../../support/jest/seed-note.mjs';
 
 const MUTANT = { spec: 'test/x.spec.ts', pattern: 'R01 (it counts) … two' };
 
@@ -15,7 +16,7 @@ const test = (status: string, fullName = 'x R01 (it counts) to two', failureMess
   failureMessages,
 });
 
-const TIMEOUT_MESSAGE = 'thrown: "Exceeded timeout of 30000 ms for a test.';
+const TIMEOUT_MESSAGES = ['thrown: "Exceeded timeout of 30000 ms for a test.', formatSeedNote(1)];
 
 describe('the mutant runner', () => {
   it.each([
@@ -23,7 +24,7 @@ describe('the mutant runner', () => {
     ['the matching test passes', false, 'survived', [test('passed')]],
     ['only another test fails', false, 'survived', [test('passed'), test('failed', 'x R01 (it counts) to three')]],
     ['no test matches', false, 'no test matches the pattern', [test('pending'), test('failed', 'x R02')]],
-    ['the matching test times out', false, 'the test only timed out', [test('failed', undefined, [TIMEOUT_MESSAGE])]],
+    ['the matching test times out', false, 'the test only timed out', [test('failed', undefined, TIMEOUT_MESSAGES)]],
     ['the spec cannot be loaded', false, 'the spec did not run: Cannot find module', []],
   ])('when %s, reports isKilled as %s', (_case, isKilled, reason, tests) => {
     expect(evaluateMutant({ testResults: [spec(...tests)] }, MUTANT)).toEqual({ isKilled, reason });
