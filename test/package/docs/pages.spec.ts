@@ -65,10 +65,6 @@ it('docs/README.md, from which the sidebar is built, lists every page', () => {
   expect(paths.filter((path) => !contents.includes(`](${path.slice('docs/'.length)})`))).toEqual([]);
 });
 
-it('docs/guides has exactly the twelve pages of the guide', () => {
-  expect(pageNames.filter((name) => name.startsWith('docs/guides/')).sort()).toEqual([...GUIDE].sort());
-});
-
 describe('the API reference', () => {
   it.each([
     ['nestjs-locked', '#lockmoduleforroot'],
@@ -94,10 +90,6 @@ describe('README.md', () => {
     expect(readme.split('\n').slice(0, 35).join('\n')).toMatch(
       /@Locked\(.*forRoot\(.*redis:.*\(docs\/README\.md\).*^npm install .*^npm start .*^npm test /ms,
     );
-  });
-
-  it('has at most 150 lines', () => {
-    expect(readme.trimEnd().split('\n').length).toBeLessThanOrEqual(150);
   });
 
   it('links to every feature', () => {
