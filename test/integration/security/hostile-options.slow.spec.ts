@@ -1,6 +1,10 @@
 import fc from 'fast-check';
+import { cassandra } from '../../../lib/backends/cassandra/index.js';
 import { memory } from '../../../lib/backends/memory/index.js';
+import { mongodb } from '../../../lib/backends/mongodb/index.js';
 import { redis, redisQuorum } from '../../../lib/backends/redis/index.js';
+import { mysql } from '../../../lib/backends/sql/mysql/index.js';
+import { postgres } from '../../../lib/backends/sql/postgres/index.js';
 import { sqlite, typeorm } from '../../../lib/backends/typeorm/index.js';
 import { zookeeper } from '../../../lib/backends/zookeeper/index.js';
 import { loadBackend } from '../../../lib/backends/backend.loader.js';
@@ -71,6 +75,19 @@ const TYPEORM_OPTIONS = [
   'listen',
   'onWarning',
 ];
+const MYSQL_OPTIONS = ['url', 'pool', 'table', 'createTable', 'poolSize', 'onWarning'];
+const POSTGRES_OPTIONS = [...MYSQL_OPTIONS, 'schema', 'listen'];
+const STORE_OPTIONS = ['url', 'client', 'idleTtl', 'maxPollInterval'];
+const MONGODB_OPTIONS = [...STORE_OPTIONS, 'connection', 'database', 'collection'];
+const CASSANDRA_OPTIONS = [
+  ...STORE_OPTIONS,
+  'keyspace',
+  'table',
+  'createTable',
+  'serialConsistency',
+  'localDataCenter',
+  'tls',
+];
 const REDIS_OPTIONS = [
   'url',
   'connection',
@@ -100,6 +117,10 @@ const ENTRY_POINTS: Readonly<Record<string, readonly [names: readonly string[], 
     'memory()': [['singleProcess', 'clock'], (options) => memory(options as never)],
     'sqlite()': [['file', 'table', 'synchronous'], (options) => sqlite(options as never)],
     'typeorm()': [TYPEORM_OPTIONS, (options) => typeorm(options as never)],
+    'postgres()': [POSTGRES_OPTIONS, (options) => postgres(options as never)],
+    'mysql()': [MYSQL_OPTIONS, (options) => mysql(options as never)],
+    'mongodb()': [MONGODB_OPTIONS, (options) => mongodb(options as never)],
+    'cassandra()': [CASSANDRA_OPTIONS, (options) => cassandra(options as never)],
     'redis()': [REDIS_OPTIONS, (options) => redis(options as never)],
     'redisQuorum()': [['prefix', 'keyOf'], (options) => redisQuorum([TARGET, TARGET, TARGET], options as never)],
     "redisQuorum()'s servers": [['0', 'length'], (targets) => redisQuorum(targets as never)],
