@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { splitPattern, readMutants } from '../../../scripts/support/mutants.mjs';
 
@@ -14,7 +14,17 @@ const MUTANTS = readMutants();
 
 /** The titles of the rules for backends and for database clients are defined in these folders, not in a spec. */
 const SUITES = ['lib/testing/conformance', 'test/support/fencing/rules'];
-const RULES = SUITES.flatMap((suite) => readdirSync(suite).map((file) => readFileSync(`${suite}/${file}`, 'utf8')));
+const RULES = SUITES.flatMap(readFolder);
+
+function readFolder(folder: string): string[] {
+  return readdirSync(folder).map((file) => readFileSync(`${folder}/${file}`, 'utf8'));
+}
+
+/** A large spec keeps its tests in a folder of the same name. */
+function readSpec(spec: string): string[] {
+  const folder = spec.replace(/\.[^/]+$/, '');
+  return [readFileSync(spec, 'utf8'), ...(existsSync(folder) ? readFolder(folder) : [])];
+}
 
 describe('the catalogue of mutants', () => {
   it('has enough mutants, each with a unique ID', () => {
@@ -28,7 +38,7 @@ describe('the catalogue of mutants', () => {
       const { description, patch, spec = '', pattern = '' } = mutant;
       expect(description).toMatch(/\.$/);
       await run('git', ['apply', '--check', patch]);
-      const texts = [readFileSync(spec, 'utf8'), ...RULES];
+      const texts = [...readSpec(spec), ...RULES];
       const isFound = (piece: string): boolean => texts.some((text) => text.includes(piece));
       expect(splitPattern(pattern).filter((piece) => !isFound(piece))).toEqual([]);
     },
