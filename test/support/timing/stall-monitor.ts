@@ -4,7 +4,10 @@ import { Worker } from 'node:worker_threads';
 import { now, type Period } from './period.js';
 import type { CpuSample, StallHistory } from './stall-history.js';
 
-/** A CPU wait this close to a call may count for it. A shorter interval would itself load the machine. */
+/**
+ * A CPU wait this close to a call may count for it. A shorter interval would itself load the machine. While a test blocks
+ * its event loop, no sample is taken, so all waits of that time count together.
+ */
 const SAMPLE_INTERVAL_MS = 250;
 
 /**
