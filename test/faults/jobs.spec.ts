@@ -1,9 +1,8 @@
-import { type ChildProcess, fork } from 'node:child_process';
-import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fenceTableDdl } from '../../lib/fencing/index.js';
 import { SqlFixture } from '../support/fixtures/sql.fixture.js';
+import { Child } from '../support/processes/child.js';
 import { childPids, watchCpuWait } from '../support/timing/stall-monitor.js';
 import { createSeededRandom } from '../support/random.js';
 import { timeoutForRounds, rounds, SEED, firstInQuickRun } from '../support/rounds.js';
@@ -30,6 +29,8 @@ interface TickEvent {
   readonly at: number;
 }
 
+type Instance = Child<TickEvent | 'ready', 'close'>;
+
 /** Monotonic time in ms, comparable between the processes of this machine. */
 const now = (): number => Number(process.hrtime.bigint()) / 1e6;
 
@@ -40,7 +41,7 @@ class Fleet {
    * waited for a CPU.
    */
   readonly takeoverDelaysMs: number[] = [];
-  readonly #running = new Set<ChildProcess>();
+  readonly #running = new Set<Instance>();
   readonly #random = createSeededRandom(SEED);
   #lastFaultTick = 0;
   readonly #history: [tick: number, line: string][] = [];
@@ -50,22 +51,22 @@ class Fleet {
 
   async start(): Promise<void> {
     const starting = CLOCK_OFFSETS_MS.slice(0, INSTANCES).map((clockOffsetMs) => this.#add(clockOffsetMs));
-    await Promise.all(starting.map((child) => once(child, 'message')));
+    await Promise.all(starting.map((child) => child.receive()));
   }
 
-  #add(clockOffsetMs: number): ChildProcess {
-    const child = fork(CHILD, [...this.args, String(clockOffsetMs)], { execArgv: ['--no-warnings'] });
+  #add(clockOffsetMs: number): Instance {
+    const child: Instance = new Child(CHILD, [...this.args, String(clockOffsetMs)], { execArgv: ['--no-warnings'] });
     this.#running.add(child);
-    child.on('message', (message: TickEvent | 'ready') => {
+    child.onMessage((message) => {
       if (message === 'ready') return;
       this.#record(child, message);
       if (message.event === 'started') this.#onRunStarted(child, message, clockOffsetMs);
     });
-    child.once('exit', () => this.#running.delete(child));
+    void child.exited.then(() => this.#running.delete(child));
     return child;
   }
 
-  #record({ pid }: ChildProcess, { tick, event, at }: TickEvent): void {
+  #record({ pid }: Instance, { tick, event, at }: TickEvent): void {
     this.#history.push([tick, `${at.toFixed(0)} ms: ${pid} ${event}`]);
   }
 
@@ -76,7 +77,7 @@ class Fleet {
     );
   }
 
-  #onRunStarted(child: ChildProcess, { tick, at }: TickEvent, clockOffsetMs: number): void {
+  #onRunStarted(child: Instance, { tick, at }: TickEvent, clockOffsetMs: number): void {
     if (this.#pendingFault?.tick === tick)
       this.takeoverDelaysMs.push(at - this.#pendingFault.at - this.#pendingFault.cpuWaitMs());
     if (this.#pendingFault && this.#pendingFault.tick <= tick) this.#pendingFault = undefined;
@@ -88,12 +89,12 @@ class Fleet {
     void this.#injectFault(child, tick, clockOffsetMs, 40 * this.#random());
   }
 
-  async #injectFault(child: ChildProcess, tick: number, clockOffsetMs: number, afterMs: number): Promise<void> {
+  async #injectFault(child: Instance, tick: number, clockOffsetMs: number, afterMs: number): Promise<void> {
     await sleep(afterMs);
     const isKilled = this.#random() < 0.6;
     if (!child.kill(isKilled ? 'SIGKILL' : 'SIGSTOP')) return;
     this.#record(child, { tick, event: isKilled ? 'was killed' : 'was stopped', at: now() });
-    const others = [...this.#running].flatMap(({ pid }) => (pid === undefined || pid === child.pid ? [] : [pid]));
+    const others = [...this.#running].flatMap(({ pid }) => (pid === child.pid ? [] : [pid]));
     this.#pendingFault = { tick, at: now(), cpuWaitMs: watchCpuWait([...others, ...childPids()]) };
     if (isKilled) {
       this.#add(clockOffsetMs);
@@ -108,8 +109,8 @@ class Fleet {
     await Promise.all(
       [...this.#running].map(async (child) => {
         child.kill('SIGCONT');
-        if (child.connected) child.send('close');
-        await once(child, 'exit');
+        if (child.process.connected) child.send('close');
+        await child.exited;
       }),
     );
   }

@@ -1,8 +1,7 @@
-import { type ChildProcess, fork } from 'node:child_process';
-import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { printNote } from '../support/print-note.js';
+import { Child } from '../support/processes/child.js';
 import { createSeededRandom } from '../support/random.js';
 import { timeoutForRounds, rounds, SEED, firstInQuickRun } from '../support/rounds.js';
 import {
@@ -25,9 +24,11 @@ interface LeaderMessage {
   readonly settledAt?: number;
 }
 
+type Candidate = Child<LeaderMessage, 'fail' | 'close'>;
+
 /** The period in which a process reported that it was the leader. */
 interface Term {
-  readonly leader: ChildProcess;
+  readonly leader: Candidate;
   readonly from: number;
   to: number;
   settledAt: number | undefined;
@@ -36,22 +37,21 @@ interface Term {
 /** The processes that compete for one role, and the terms that they report. */
 class Candidates {
   readonly terms = new Map<string, Term>();
-  readonly #children = new Set<ChildProcess>();
+  readonly #children = new Set<Candidate>();
 
   constructor(private readonly url: string) {
     for (let i = 0; i < CANDIDATES; i++) this.add();
   }
 
   add(): void {
-    const child = fork(CHILD, [this.url], { execArgv: ['--no-warnings'] });
+    const child: Candidate = new Child(CHILD, [this.url], { execArgv: ['--no-warnings'] });
     this.#children.add(child);
-    child.on('message', ({ token, at, settledAt }: LeaderMessage) => {
+    child.onMessage(({ token, at, settledAt }) => {
       const term = this.terms.get(token);
       if (term && at !== undefined) term.to = at;
       else if (term) term.settledAt = settledAt;
       else if (at !== undefined) this.terms.set(token, { leader: child, from: at, to: at, settledAt: undefined });
     });
-    child.once('exit', () => this.#children.delete(child));
   }
 
   /** Waits for a term that is newer than `last`. */
@@ -62,8 +62,7 @@ class Candidates {
   }
 
   async stop(): Promise<void> {
-    for (const child of this.#children) child.kill('SIGKILL');
-    await Promise.all([...this.#children].map((child) => once(child, 'exit')));
+    await Promise.all([...this.#children].map((child) => child.stop()));
   }
 }
 
@@ -72,7 +71,7 @@ const TERM_ENDINGS: Readonly<Record<string, (term: Term, candidates: Candidates)
   async kill({ leader }, candidates) {
     leader.kill('SIGKILL');
     candidates.add();
-    await once(leader, 'exit');
+    await leader.exited;
   },
   async stop(term, candidates) {
     term.leader.kill('SIGSTOP');
@@ -86,7 +85,7 @@ const TERM_ENDINGS: Readonly<Record<string, (term: Term, candidates: Candidates)
   async shutdown({ leader }, candidates) {
     leader.send('close');
     candidates.add();
-    await once(leader, 'exit');
+    await leader.exited;
   },
 };
 

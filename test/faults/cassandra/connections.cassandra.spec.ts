@@ -1,8 +1,7 @@
-import { type ChildProcess, fork } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { once } from 'node:events';
 import { cassandra } from '../../../lib/backends/cassandra/index.js';
 import { type LockBackend, Locker } from '../../../lib/core/index.js';
+import { Child } from '../../support/processes/child.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
@@ -96,39 +95,43 @@ describe('a Cassandra connection', () => {
   });
 
   describe('lets the process exit after close()', () => {
-    let child: ChildProcess;
+    let child: Child<string, 'ping' | 'close'>;
 
-    const ask = async (message: 'ping' | 'close'): Promise<unknown> => {
-      child.send(message);
-      return (await once(child, 'message'))[0];
+    const ping = (): Promise<string> => {
+      child.send('ping');
+      return child.receive();
+    };
+    const close = async (): Promise<void> => {
+      child.send('close');
+      await child.receive({ matches: (message) => message === 'closing' });
     };
     const untilAccepted = (count: number): Promise<void> =>
       pollUntil('the driver connects', () => Promise.resolve(proxy.acceptedCount >= count));
     const expectExit = async (): Promise<void> => {
-      await pollUntil('the process exits', () => Promise.resolve(child.exitCode !== null));
-      expect(child.exitCode).toBe(0);
+      await pollUntil('the process exits', () => Promise.resolve(!child.isRunning));
+      expect(child.process.exitCode).toBe(0);
     };
 
     beforeEach(() => {
-      child = fork('test/faults/cassandra/outage.child.mjs', [proxy.url], { execArgv: [] });
-      cleanups.push(() => child.kill('SIGKILL'));
+      child = new Child('test/faults/cassandra/outage.child.mjs', [proxy.url]);
+      cleanups.push(() => child.stop());
     });
 
     it('if it has reconnected', async () => {
-      expect(await ask('ping')).toBe('reachable');
+      expect(await ping()).toBe('reachable');
       proxy.cut();
-      await pollUntil('the backend replies', async () => (await ask('ping')) === 'reachable');
-      await ask('close');
+      await pollUntil('the backend replies', async () => (await ping()) === 'reachable');
+      await close();
       await expectExit();
     });
 
     it('if it is reconnecting', async () => {
-      expect(await ask('ping')).toBe('reachable');
+      expect(await ping()).toBe('reachable');
       const accepted = proxy.acceptedCount;
       proxy.cut();
       proxy.blackhole('both');
       await untilAccepted(accepted + 1);
-      await ask('close');
+      await close();
       await proxy.heal();
       await expectExit();
     });
@@ -137,7 +140,7 @@ describe('a Cassandra connection', () => {
       proxy.blackhole('both');
       child.send('ping');
       await untilAccepted(1);
-      await ask('close');
+      await close();
       await proxy.heal();
       await expectExit();
     });

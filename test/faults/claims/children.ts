@@ -1,23 +1,16 @@
-import { type ChildProcess, fork } from 'node:child_process';
+import { Child } from '../../support/processes/child.js';
 
 /** Starts the `*.child.mjs` programs of this folder. */
 export class Children {
-  readonly #started: ChildProcess[] = [];
+  readonly #started: Child[] = [];
 
-  start(name: string, ...args: string[]): ChildProcess {
-    const child = fork(`test/faults/claims/${name}.child.mjs`, args, { execArgv: [] });
+  start(name: string, ...args: string[]): Child {
+    const child = new Child(`test/faults/claims/${name}.child.mjs`, args);
     this.#started.push(child);
     return child;
   }
 
-  killAll(): void {
-    for (const child of this.#started.splice(0)) child.kill('SIGKILL');
+  async stopAll(): Promise<void> {
+    await Promise.all(this.#started.splice(0).map((child) => child.stop()));
   }
-}
-
-/** Returns the next message of a process. Rejects if the process exits first. */
-export function receive(child: ChildProcess): Promise<unknown> {
-  return new Promise((resolve, reject) => {
-    child.once('message', resolve).once('exit', (code) => reject(new Error(`A process exited with ${code}.`)));
-  });
 }

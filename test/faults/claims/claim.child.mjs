@@ -1,9 +1,13 @@
-// Connects, reports that it is ready, and then makes the claim() call of each message. Started by server-rules.ts.
+// Connects, reports that it is ready, and then makes the claim() call of each message until `close`.
+// Started by server-rules.ts.
 import { Locker } from 'nestjs-locked/core';
 import { loadBackend } from '../../../dist/lib/backends/backend.loader.js';
 
 const locker = new Locker(await loadBackend(process.argv[2]));
 await locker.getClaim('warm-up');
-process.on('message', async ({ key, options }) => process.send(await locker.claim(key, options)));
+process.on('message', async (message) => {
+  if (message === 'close') process.disconnect();
+  else process.send(await locker.claim(message.key, message.options));
+});
 process.once('disconnect', () => void locker.close());
 process.send('ready');

@@ -1,4 +1,3 @@
-import type { ChildProcess } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
@@ -12,9 +11,10 @@ import pg from 'pg';
 import ts from 'typescript';
 import { Lockers } from '../../support/cli/lockers.js';
 import { readCodeBlocks } from '../../support/manual.js';
+import type { Child } from '../../support/processes/child.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
-import { Children, receive } from './children.js';
+import { Children } from './children.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
 
 allowWarnings(/^NESTJS_LOCKED_KEY .* both a claim and a lock/, /^NESTJS_LOCKED_FENCING guard\(\) ran outside/);
@@ -49,13 +49,13 @@ describe('the edit lock of the guide, on two instances', () => {
   let folder: string;
   let postgres: Server;
   let database: pg.Client;
-  const instances: { child: ChildProcess; url: string }[] = [];
+  const instances: { child: Child; url: string }[] = [];
 
   beforeAll(async () => {
     [folder, postgres] = await Promise.all([compileExample('edit-lock.md', 'An edit lock'), startServer('postgres')]);
     while (instances.length < 2) {
       const child = children.start('editor', folder, redis.url, postgres.url);
-      instances.push({ child, url: String(await receive(child)) });
+      instances.push({ child, url: String(await child.receive()) });
     }
     database = new pg.Client(postgres.url);
     await database.connect();
@@ -65,7 +65,7 @@ describe('the edit lock of the guide, on two instances', () => {
   }, 180_000);
 
   afterAll(async () => {
-    children.killAll();
+    await children.stopAll();
     await database.query('DROP TABLE document, nestjs_locked_fences');
     await Promise.all([database.end(), lockers.stop(), rm(folder, { recursive: true })]);
     await postgres.stop();
@@ -127,7 +127,7 @@ describe('the edit lock of the guide, on two instances', () => {
     const { token } = await ann.open();
     const { child } = instances[1]!;
     const save = ann.save(token, 'late');
-    await receive(child);
+    await child.receive();
     await bob.open(true);
     child.send('resume');
     expect(await save).toMatchObject({ status: 409, code: 'LOCK_STALE_TOKEN' });
@@ -180,7 +180,7 @@ describe('the checkout of the guide', () => {
   }, 120_000);
 
   afterAll(async () => {
-    children.killAll();
+    await children.stopAll();
     await api.get<Queue>(getQueueToken('checkout')).obliterate({ force: true });
     await Promise.all([api.close(), rm(folder, { recursive: true })]);
   });
@@ -193,7 +193,7 @@ describe('the checkout of the guide', () => {
     const claim = await locks.getClaim('cart:held');
 
     const worker = children.start('checkout', folder, redis.url);
-    expect(await receive(worker)).toEqual({ cartId: 'held', token: String(claim?.token) });
+    expect(await worker.receive()).toEqual({ cartId: 'held', token: String(claim?.token) });
     await expect(checkout.start('held')).rejects.toThrow('already being checked out');
     expect(await api.get<Queue>(getQueueToken('checkout')).getFailedCount()).toBe(1);
     expect(await locks.getClaim('cart:ended')).toBeUndefined();

@@ -1,10 +1,9 @@
-import type { ChildProcess } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { once } from 'node:events';
 import { loadBackend } from '../../../lib/backends/backend.loader.js';
 import type { ClaimResult } from '../../../lib/core/recipes/claims/claim.js';
 import { runCli } from '../../support/cli/cli-process.js';
-import { Children, receive } from './children.js';
+import type { Child } from '../../support/processes/child.js';
+import { Children } from './children.js';
 import { describeClaimRules } from './claim-rules.js';
 
 const PROCESSES = 20;
@@ -18,7 +17,7 @@ export function describeClaimsOnServer(start: () => Promise<{ readonly url: stri
     server = await start();
   }, 300_000);
   afterAll(async () => {
-    processes.killAll();
+    await processes.stopAll();
     await server.stop();
   }, 60_000);
 
@@ -27,24 +26,22 @@ export function describeClaimsOnServer(start: () => Promise<{ readonly url: stri
   });
 
   it('gives a claim to exactly one of twenty processes, and `inspect` shows it after they have exited', async () => {
-    const children: ChildProcess[] = [];
+    const children: Child[] = [];
     // One at a time, because twenty processes that start together can exceed their connection timeouts.
     while (children.length < PROCESSES) {
       children.push(processes.start('claim', server.url));
-      await receive(children.at(-1)!);
+      await children.at(-1)!.receive();
     }
     const key = randomUUID();
-    const replies = children.map(receive);
     children.forEach((child, i) => child.send({ key, options: { owner: `process ${i}`, ttl: '10m' } }));
-    const results = (await Promise.all(replies)) as ClaimResult[];
+    const results = (await Promise.all(children.map((child) => child.receive()))) as ClaimResult[];
     const winners = results.flatMap((result) => (result.claimed ? [result.claim] : []));
     expect(winners).toHaveLength(1);
     const namedOwners = results.flatMap((result) => (result.claimed ? [] : [result.owner]));
     expect(namedOwners).toEqual(Array(PROCESSES - 1).fill(winners[0]?.owner));
 
-    const exits = children.map((child) => once(child, 'exit'));
-    for (const child of children) child.disconnect();
-    await Promise.all(exits);
+    for (const child of children) child.send('close');
+    await Promise.all(children.map((child) => child.exited));
     const { code, stdout } = await runCli(['inspect', key, '--json', '--url', server.url]);
     expect([code, JSON.parse(stdout)]).toMatchObject([0, { state: 'free', claim: winners[0] }]);
   }, 180_000);

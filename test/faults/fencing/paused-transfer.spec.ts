@@ -1,10 +1,9 @@
-import { type ChildProcess, fork } from 'node:child_process';
-import { on } from 'node:events';
 import { Locker } from '../../../lib/core/index.js';
 import { fencedTransaction } from '../../../lib/fencing/index.js';
 import { backendFromUrl } from '../../support/clients/backend-from-url.js';
 import { ENGINES, listClients, useBank } from '../../support/fencing/bank.fixture.js';
 import { type OpenClient, openClient } from '../../support/fencing/open-client.mjs';
+import { Child } from '../../support/processes/child.js';
 import { oneInQuickRun } from '../../support/rounds.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
 import { now, periodSince } from '../../support/timing/period.js';
@@ -45,15 +44,12 @@ describe.each(ENGINES)('a transfer on %s', (engine) => {
   const bank = useBank(engine);
 
   describe.each(listClients(engine).map((name, index) => [name, index] as const))('with %s', (name, index) => {
-    let holder: ChildProcess;
-    let messages: AsyncIterator<unknown[], undefined>;
+    let holder: Child;
     let client: OpenClient;
-    /** Resolves to `undefined` if the holder has crashed. */
-    const nextMessage = async (): Promise<unknown> => (await messages.next()).value?.[0];
     const expectWithinLease = async (command: object, expected: string): Promise<void> => {
       const sentAt = now();
       holder.send(command);
-      const message = await nextMessage();
+      const message = await holder.receive();
       if (typeof message === 'object')
         throw new TimingFailure('The holder failed without a pause', {
           delayMs: LEASE_MS / 2,
@@ -64,21 +60,20 @@ describe.each(ENGINES)('a transfer on %s', (engine) => {
 
     beforeAll(async () => {
       const args = [name, bank.url, redis.url, String(LEASE_MS)];
-      holder = fork('test/faults/fencing/paused-transfer.child.mjs', args, { execArgv: [] });
-      messages = on(holder, 'message', { close: ['exit'] });
+      holder = new Child('test/faults/fencing/paused-transfer.child.mjs', args);
       client = await openClient(name, bank.url, 1);
-      await nextMessage();
+      await holder.receive();
     }, 60_000);
 
     // The first queries of some clients take longer than the lease.
     beforeEach(async () => {
       holder.send({ method: 'unlocked' });
-      await nextMessage();
+      await holder.receive();
       await locker.using('warm-up', (lease) => fencedTransaction(client.transactions, lease, () => client.write(3, 0)));
     });
 
     afterAll(async () => {
-      holder.kill('SIGKILL');
+      await holder.stop();
       await client.close();
     });
 
@@ -96,7 +91,7 @@ describe.each(ENGINES)('a transfer on %s', (engine) => {
         );
         const takeover = periodSince(startedAt);
         holder.kill('SIGCONT');
-        expect(await nextMessage()).toMatchObject({ failed: expect.any(String), ...error });
+        expect(await holder.receive()).toMatchObject({ failed: expect.any(String), ...error });
         expect(await bank.balances()).toEqual(method === 'fenced' ? [20, 100, 180] : [20, 180, 180]);
         if (step !== 'idle') assertInTime('The next holder', takeover, LEASE_MS + 1_000);
 

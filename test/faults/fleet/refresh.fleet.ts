@@ -1,6 +1,5 @@
-import { type ChildProcess, fork } from 'node:child_process';
-import { once } from 'node:events';
 import { join } from 'node:path';
+import { Child } from '../../support/processes/child.js';
 
 const CHILD = join(process.cwd(), 'test/faults/fleet/refresh.child.mjs');
 const PROCESSES = 4;
@@ -12,6 +11,8 @@ interface ChildMessage {
   readonly values?: readonly unknown[];
   readonly cause?: string;
 }
+
+type Instance = Child<ChildMessage | 'ready'>;
 
 /** The result after all callers have requested one key. */
 export interface RequestResult {
@@ -34,15 +35,15 @@ interface RequestOptions {
 
 /** Opens when every process that is still alive has arrived. */
 class Barrier {
-  readonly #arrived = new Set<ChildProcess>();
+  readonly #arrived = new Set<Instance>();
   readonly opened: Promise<void>;
   #resolve!: () => void;
 
-  constructor(private readonly alive: () => readonly ChildProcess[]) {
+  constructor(private readonly alive: () => readonly Instance[]) {
     this.opened = new Promise((resolve) => (this.#resolve = resolve));
   }
 
-  arrive(child: ChildProcess): void {
+  arrive(child: Instance): void {
     this.#arrived.add(child);
     this.check();
   }
@@ -54,8 +55,8 @@ class Barrier {
 
 /** Four processes that share a cache. */
 export class RefreshFleet {
-  #children: readonly ChildProcess[] = [];
-  readonly #listeners = new Map<string, (child: ChildProcess, message: ChildMessage) => void>();
+  #children: readonly Instance[] = [];
+  readonly #listeners = new Map<string, (child: Instance, message: ChildMessage) => void>();
 
   private constructor(private readonly urls: readonly [locks: string, cache: string]) {}
 
@@ -74,7 +75,7 @@ export class RefreshFleet {
     { callers, loadsUntil, killsFirstLoader = false }: RequestOptions,
   ): Promise<RequestResult> {
     const result: RequestResult = { loads: 0, values: new Set(), errors: [] };
-    const alive = (): readonly ChildProcess[] => this.#children;
+    const alive = (): readonly Instance[] => this.#children;
     const barriers = { requested: new Barrier(alive), resolved: new Barrier(alive) };
     // After an error, a process may wait for the load instead of returning the old value. The load must then finish
     // without waiting for that process.
@@ -115,33 +116,33 @@ export class RefreshFleet {
 
   /** Shuts all processes down gracefully, which lets their background loads finish. */
   async close(): Promise<void> {
-    const exits = this.#children.map(async (child) => {
-      const exited = once(child, 'exit');
-      child.send({ command: 'close' });
-      await exited;
-    });
-    await Promise.all(exits);
+    for (const child of this.#children) child.send({ command: 'close' });
+    await Promise.all(this.#children.map((child) => child.exited));
     this.#children = [];
   }
 
   /** Cleans up after a failed test. */
-  kill(): void {
-    for (const child of this.#children) child.kill('SIGKILL');
+  async kill(): Promise<void> {
+    await Promise.all(this.#children.map((child) => child.stop()));
   }
 
   async #startMissingProcesses(): Promise<void> {
     const missing = PROCESSES - this.#children.length;
-    const added = Array.from({ length: missing }, () => fork(CHILD, this.urls, { execArgv: ['--no-warnings'] }));
+    const added = Array.from(
+      { length: missing },
+      (): Instance => new Child(CHILD, this.urls, { execArgv: ['--no-warnings'] }),
+    );
     this.#children = [...this.#children, ...added];
-    await Promise.all(added.map((child) => once(child, 'message')));
-    for (const child of added)
-      child.on('message', (message: ChildMessage) => this.#listeners.get(message.key)?.(child, message));
+    await Promise.all(added.map((child) => child.receive()));
+    for (const child of added) {
+      child.onMessage((message) => {
+        if (message !== 'ready') this.#listeners.get(message.key)?.(child, message);
+      });
+    }
   }
 
-  async #kill(child: ChildProcess): Promise<void> {
-    const exited = once(child, 'exit');
-    child.kill('SIGKILL');
-    await exited;
+  async #kill(child: Instance): Promise<void> {
+    await child.stop();
     this.#children = this.#children.filter((other) => other !== child);
   }
 }

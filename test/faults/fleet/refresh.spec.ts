@@ -25,9 +25,7 @@ describe.each(firstInQuickRun(['redis', 'sqlite', 'postgres', 'mariadb'] as cons
     beforeAll(async () => {
       [backend, cache] = await Promise.all([LEASE_BASED_BACKENDS[name](), startRedis()]);
     }, 120_000);
-    afterEach(() => {
-      fleet.kill();
-    });
+    afterEach(() => fleet.kill());
     afterAll(() => Promise.all([backend.stop(), cache.stop()]));
 
     /** Writes a stale value to the cache. */

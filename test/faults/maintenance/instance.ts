@@ -1,6 +1,4 @@
-import { type ChildProcess, fork } from 'node:child_process';
-import { once } from 'node:events';
-import { resolve } from 'node:path';
+import { Child } from '../../support/processes/child.js';
 import type { Call } from './history.js';
 
 export interface InstanceSettings {
@@ -13,30 +11,24 @@ export interface InstanceSettings {
 
 /** A process that runs instance.child.mjs. */
 export class Instance {
-  /** The calls that have settled. */
-  readonly calls: Call[] = [];
-  readonly #child: ChildProcess;
-  readonly #closed: Promise<unknown>;
-  #output = '';
+  readonly #child: Child<Call | 'loaded' | 'done', 'start' | 'stop'>;
 
   constructor(settings: InstanceSettings) {
-    this.#child = fork(resolve('test/faults/maintenance/instance.child.mjs'), [JSON.stringify(settings)], {
+    this.#child = new Child('test/faults/maintenance/instance.child.mjs', [JSON.stringify(settings)], {
       // The test servers do not sync to disk, which causes a warning.
       execArgv: ['--no-warnings'],
       silent: true,
     });
-    this.#closed = once(this.#child, 'close');
-    for (const stream of [this.#child.stdout, this.#child.stderr]) {
-      stream?.on('data', (chunk: Buffer) => (this.#output += chunk.toString()));
-    }
-    this.#child.on('message', (message: Call | string) => {
-      if (typeof message !== 'string') this.calls.push(message);
-    });
+  }
+
+  /** The calls that have settled. */
+  get calls(): Call[] {
+    return this.#child.messages.filter((message) => typeof message !== 'string');
   }
 
   /** Resolves when the process has loaded its modules, so that `start()` takes effect at once. */
   async untilLoaded(): Promise<void> {
-    await Promise.race([once(this.#child, 'message'), this.#closed]);
+    await this.#child.receive();
     this.assertRunning();
   }
 
@@ -46,19 +38,19 @@ export class Instance {
   }
 
   assertRunning(): void {
-    expect({ exitCode: this.#child.exitCode, output: this.#output }).toEqual({ exitCode: null, output: '' });
+    const { isRunning, output } = this.#child;
+    expect({ isRunning, output }).toEqual({ isRunning: true, output: '' });
   }
 
   /** Ends the traffic, and checks that the process exits on its own without having printed anything. */
   async stop(): Promise<void> {
     this.assertRunning();
     this.#child.send('stop');
-    await this.#closed;
-    expect({ exitCode: this.#child.exitCode, output: this.#output }).toEqual({ exitCode: 0, output: '' });
+    const { code } = await this.#child.exited;
+    expect({ code, output: this.#child.output }).toEqual({ code: 0, output: '' });
   }
 
   async kill(): Promise<void> {
-    this.#child.kill('SIGKILL');
-    await this.#closed;
+    await this.#child.stop();
   }
 }

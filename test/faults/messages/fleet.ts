@@ -1,4 +1,3 @@
-import { type ChildProcess, fork } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -6,6 +5,7 @@ import type { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type LockModuleOptions, Locker } from 'nestjs-locked';
 import { redis } from 'nestjs-locked/redis';
+import { Child } from '../../support/processes/child.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
@@ -86,7 +86,7 @@ export const allProcessed = (sent: number) => ({ processed: sent, duplicates: 0,
 
 /** Consumer processes whose locks are in one Redis, behind a proxy that can simulate an outage. */
 export class Fleet {
-  readonly #processes: ChildProcess[] = [];
+  readonly #processes: Child[] = [];
   readonly #events: { [Type in keyof Events]?: Events[Type][] } = {};
   readonly #changes = new EventEmitter();
 
@@ -102,18 +102,17 @@ export class Fleet {
     const module = { backend: this.proxy.url, namespace: this.namespace, ...config.module };
     const script = config.transport === 'BULLMQ' ? WORKER_SCRIPT : CONSUMER_SCRIPT;
     for (let i = 0; i < count; i++) {
-      const child = fork(join(folder, script), [JSON.stringify({ ...config, module })], {
-        execArgv: [],
+      const child = new Child(join(folder, script), [JSON.stringify({ ...config, module })], {
         stdio: ['inherit', 'inherit', 'inherit', 'pipe', 'ipc'],
       });
-      createInterface(child.stdio[REPORTS_FD] as Readable).on('line', (line) => this.#record(line));
+      createInterface(child.process.stdio[REPORTS_FD] as Readable).on('line', (line) => this.#record(line));
       this.#processes.push(child);
     }
     await this.waitFor('ready', this.#processes.length);
   }
 
-  get running(): ChildProcess[] {
-    return this.#processes.filter(({ exitCode, signalCode }) => exitCode === null && signalCode === null);
+  get running(): Child[] {
+    return this.#processes.filter((child) => child.isRunning);
   }
 
   get<Type extends keyof Events>(type: Type): Events[Type][] {
@@ -168,13 +167,7 @@ export class Fleet {
 
   /** Signals the running consumers, or the first `count` of them, and resolves when they have exited. */
   async stop(signal: 'SIGTERM' | 'SIGKILL', count = Infinity): Promise<void> {
-    await Promise.all(
-      this.running.slice(0, count).map(async (child) => {
-        const closed = once(child, 'close');
-        child.kill(signal);
-        await closed;
-      }),
-    );
+    await Promise.all(this.running.slice(0, count).map((child) => child.stop(signal)));
   }
 
   async close(): Promise<void> {

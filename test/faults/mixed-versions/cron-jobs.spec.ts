@@ -1,10 +1,9 @@
 // Two processes of release 3d77914 and two of the present package run the same @Cron jobs on one Redis server, across
 // both daylight saving changes on a fake clock.
-import { type ChildProcess, fork } from 'node:child_process';
-import { once } from 'node:events';
 import { join } from 'node:path';
 import { Project } from '../../support/package/project.js';
 import { getTarballPath } from '../../support/package/releases.js';
+import { CommandChild } from '../../support/processes/command-child.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
 
 const SCRIPT = 'test/faults/mixed-versions/cron/app.child.mjs';
@@ -16,16 +15,16 @@ interface Reply {
   readonly module: string;
 }
 
-async function call(child: ChildProcess, command: string, ...args: unknown[]): Promise<Reply> {
-  child.send({ command, args });
-  const [reply] = (await once(child, 'message')) as [Reply];
-  return reply;
+/** The commands of app.child.mjs. */
+interface Commands {
+  start(url: string, jobs: readonly { key: string; expression: string; timeZone: string }[], time: number): Reply;
+  advanceTo(time: number): Reply;
 }
 
 let released: Project;
 let server: Server;
 /** In the order released, present, released, present. */
-let children: ChildProcess[] = [];
+let children: CommandChild<Commands>[] = [];
 
 beforeAll(async () => {
   released = await Project.fromTarball(getTarballPath('3d77914'));
@@ -34,13 +33,11 @@ beforeAll(async () => {
   const scripts = [join(released.folder, SCRIPT), SCRIPT];
   // The processes would warn that their fake clock differs from that of Redis.
   const execArgv = ['--disable-warning=NESTJS_LOCKED_REDIS'];
-  children = [...scripts, ...scripts].map((script) => fork(script, { execArgv }));
+  children = [...scripts, ...scripts].map((script) => new CommandChild(script, [], { execArgv }));
 }, 300_000);
 
 afterAll(async () => {
-  const running = children.filter(({ exitCode }) => exitCode === null);
-  for (const child of running) child.kill('SIGKILL');
-  await Promise.all(running.map((child) => once(child, 'exit')));
+  await Promise.all(children.map((child) => child.stop()));
   await server.stop();
   await released.remove();
 });
@@ -89,12 +86,12 @@ describe.each([
         timeZone,
       }));
       const replies = await Promise.all(
-        children.map((child) => call(child, 'start', server.url, jobs, change - 3 * STEP_MS + 1_000)),
+        children.map((child) => child.call('start', server.url, jobs, change - 3 * STEP_MS + 1_000)),
       );
       expect(replies.map(({ module }) => module.includes(released.folder))).toEqual([true, false, true, false]);
 
       for (let step = -2; step <= 3; step++) {
-        const advance = (child: ChildProcess) => call(child, 'advanceTo', change + step * STEP_MS);
+        const advance = (child: CommandChild<Commands>) => child.call('advanceTo', change + step * STEP_MS);
         if (order !== 'concurrent') replies.push(await advance(children[order === 'alternating' ? step & 1 : order]!));
         replies.push(...(await Promise.all(children.map(advance))));
       }

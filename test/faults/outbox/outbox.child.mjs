@@ -64,9 +64,9 @@ const commands = {
   run: () => app.get(LockService).runJob('outbox'),
   expire: async () => timeout.abort(),
 };
-process.on('message', ({ id, name, args }) => {
-  const reply = (outcome) => process.send({ id, outcome });
-  commands[name](...args).then(
+process.on('message', ({ id, command, args }) => {
+  const reply = (result) => process.send({ id, result });
+  commands[command](...args).then(
     () => reply('done'),
     (error) => reply(error.message),
   );

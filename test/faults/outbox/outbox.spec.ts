@@ -1,10 +1,9 @@
 // Runs the code of docs/recipes/outbox.md in two processes, on PostgreSQL. The mail provider is an imitation.
 // The job's timer is running, so either process may send a mail, and the tests accept any number of extra runs.
-import { type ChildProcess, fork } from 'node:child_process';
-import { randomUUID } from 'node:crypto';
-import { EventEmitter, on, once } from 'node:events';
+import { EventEmitter, once } from 'node:events';
 import { rm } from 'node:fs/promises';
 import pg from 'pg';
+import { CommandChild } from '../../support/processes/command-child.js';
 import { IS_FULL_RUN } from '../../support/rounds.js';
 import { type SqlServer, startPostgres } from '../../support/servers/sql-server.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
@@ -13,35 +12,33 @@ import { ImitationMailProvider } from './imitation-mail-provider.js';
 
 const RECIPIENTS = ['ann', 'bob', 'eve'];
 
+/** The commands of outbox.child.mjs. Each returns `'done'`, or the message of its error. */
+interface Commands {
+  start(): string;
+  order(recipients: readonly string[], fails?: boolean): string;
+  run(): string;
+  expire(): string;
+}
+
+type Instance = CommandChild<Commands>;
+
 const provider = new ImitationMailProvider();
-const instances = new Map<number | undefined, ChildProcess>();
+const instances = new Map<number, Instance>();
 let server: SqlServer;
 let pool: pg.Pool;
 let folder: string;
-let a: ChildProcess;
+let a: Instance;
 
-function forkInstance(providerUrl: string): ChildProcess {
+function forkInstance(providerUrl: string): Instance {
   // A paused process warns that its job has lost the lock.
   const execArgv = ['--disable-warning=NESTJS_LOCKED_JOB'];
-  const child = fork('test/faults/outbox/outbox.child.mjs', [folder, server.adminUrl, providerUrl], { execArgv });
+  const args = [folder, server.adminUrl, providerUrl];
+  const child: Instance = new CommandChild('test/faults/outbox/outbox.child.mjs', args, { execArgv });
   instances.set(child.pid, child);
   return child;
 }
 
-/** Returns `'done'`, or the message of the command's error. */
-async function call(
-  child: ChildProcess,
-  name: 'start' | 'order' | 'run' | 'expire',
-  ...args: unknown[]
-): Promise<string> {
-  const id = randomUUID();
-  const replies = on(child, 'message', { close: ['exit'] }) as AsyncIterable<[{ id: string; outcome: string }]>;
-  child.send({ id, name, args });
-  for await (const [reply] of replies) if (reply.id === id) return reply.outcome;
-  throw new Error('The instance has exited.');
-}
-
-const order = async (recipients = RECIPIENTS) => expect(await call(a, 'order', recipients)).toBe('done');
+const order = async (recipients = RECIPIENTS) => expect(await a.call('order', recipients)).toBe('done');
 const getSorted = (recipients: string[]): string[] => recipients.toSorted();
 
 async function readOutbox(): Promise<string[]> {
@@ -52,7 +49,7 @@ async function readOutbox(): Promise<string[]> {
 /** Skips the minute for which failed mails are postponed, and runs the job. */
 async function retry(): Promise<void> {
   await pool.query(`UPDATE outbox SET "dueAt" = "dueAt" - interval '1 minute'`);
-  await call(a, 'run');
+  await a.call('run');
 }
 
 /** Makes the database reject each such statement on the outbox, at once or at COMMIT. */
@@ -65,7 +62,7 @@ const stopRejecting = () => pool.query('DROP TRIGGER IF EXISTS fault ON outbox')
 const untilOutboxIsEmpty = () => pollUntil('the outbox is empty', async () => (await readOutbox()).length === 0);
 
 /** Orders, and signals the process that sends the first mail, before it gets the reply. Returns that process. */
-async function orderAndInterruptSender(signal: NodeJS.Signals): Promise<ChildProcess> {
+async function orderAndInterruptSender(signal: NodeJS.Signals): Promise<Instance> {
   const reply = new EventEmitter();
   const sending = new Promise<number>((resolve) => {
     provider.beforeNextReply = (pid) => (resolve(pid), once(reply, 'allowed'));
@@ -88,7 +85,7 @@ beforeAll(async () => {
   const providerUrl = await provider.start();
   a = forkInstance(providerUrl);
   // One at a time, because each creates the tables.
-  for (const child of [a, forkInstance(providerUrl)]) expect(await call(child, 'start')).toBe('done');
+  for (const child of [a, forkInstance(providerUrl)]) expect(await child.call('start')).toBe('done');
 }, 120_000);
 
 afterEach(async () => {
@@ -99,7 +96,7 @@ afterEach(async () => {
 });
 
 afterAll(async () => {
-  for (const child of instances.values()) child.kill('SIGKILL');
+  await Promise.all([...instances.values()].map((child) => child.stop()));
   provider.stop();
   await pool.end();
   await Promise.all([server.stop(), rm(folder, { recursive: true })]);
@@ -108,28 +105,28 @@ afterAll(async () => {
 describe('the outbox recipe', () => {
   it('sends each mail with one request if both instances run the job', async () => {
     await order();
-    await Promise.all([...instances.values()].map((child) => call(child, 'run')));
+    await Promise.all([...instances.values()].map((child) => child.call('run')));
     await expectEachMailOnce();
     expect(getSorted(provider.requested)).toEqual(RECIPIENTS);
   });
 
   it('sends nothing if the method throws after it has added the mails', async () => {
-    expect(await call(a, 'order', RECIPIENTS, true)).toBe('The order has failed.');
-    await call(a, 'run');
+    expect(await a.call('order', RECIPIENTS, true)).toBe('The order has failed.');
+    await a.call('run');
     expect([provider.requested, await readOutbox()]).toEqual([[], []]);
   });
 
   it('sends nothing if COMMIT fails', async () => {
     await reject('INSERT', 'DEFERRED');
-    expect(await call(a, 'order', RECIPIENTS)).toBe('Rejected.');
-    await call(a, 'run');
+    expect(await a.call('order', RECIPIENTS)).toBe('Rejected.');
+    await a.call('run');
     expect([provider.requested, await readOutbox()]).toEqual([[], []]);
   });
 
   it('sends the other mails once while the provider refuses one, and retries that one after a minute', async () => {
     provider.refusedRecipients.add('joe');
     await order(['ann', 'bob', 'joe', 'eve']);
-    for (let run = 0; run < 5; run++) await call(a, 'run');
+    for (let run = 0; run < 5; run++) await a.call('run');
     expect([getSorted(provider.delivered), await readOutbox()]).toEqual([RECIPIENTS, ['joe']]);
     expect(getSorted(provider.requested)).toEqual([...RECIPIENTS, 'joe']);
     provider.refusedRecipients.clear();
@@ -141,12 +138,15 @@ describe('the outbox recipe', () => {
     ["the provider's reply is lost", () => 'drop'],
     [
       'the provider never replies',
-      (pid: number) => call(instances.get(pid)!, 'expire').then(() => new Promise(() => {})),
+      async (pid: number) => {
+        await instances.get(pid)!.call('expire');
+        await new Promise(() => {});
+      },
     ],
   ])('goes on with the other mails, and delivers each once, if %s', async (_, fault) => {
     provider.beforeNextReply = fault;
     await order();
-    await call(a, 'run');
+    await a.call('run');
     expect([getSorted(provider.requested), await readOutbox()]).toEqual([RECIPIENTS, [provider.requested[0]]]);
     await retry();
     await expectEachMailOnce();
@@ -156,7 +156,7 @@ describe('the outbox recipe', () => {
   it('delivers each mail once if its row cannot be deleted', async () => {
     await reject('DELETE', 'IMMEDIATE');
     await order();
-    await call(a, 'run');
+    await a.call('run');
     expect([getSorted(provider.delivered), await readOutbox()]).toEqual([RECIPIENTS, RECIPIENTS]);
     await stopRejecting();
     await retry();
@@ -168,7 +168,7 @@ describe('the outbox recipe', () => {
       const sender = await orderAndInterruptSender('SIGSTOP');
       await untilOutboxIsEmpty();
       sender.kill('SIGCONT');
-      await call(sender, 'run');
+      await sender.call('run');
       await expectEachMailOnce();
       expect(provider.requested).toHaveLength(4);
     });

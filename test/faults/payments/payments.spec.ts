@@ -1,11 +1,10 @@
 // Runs the code and the SQL of docs/recipes/payments.md in several processes, on PostgreSQL. The provider is an imitation.
-import { type ChildProcess, fork } from 'node:child_process';
-import { once } from 'node:events';
 import { rm } from 'node:fs/promises';
 import pg from 'pg';
 import { type FencingToken, guard } from '../../../lib/fencing/index.js';
 import { Lockers } from '../../support/cli/lockers.js';
 import { readCodeBlocks } from '../../support/manual.js';
+import { Child } from '../../support/processes/child.js';
 import { type SqlServer, startPostgres } from '../../support/servers/sql-server.js';
 import { startServer } from '../../support/servers/start-server.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
@@ -17,12 +16,12 @@ const PAID = { status: 201, body: { status: 'paid', chargeId: 'charge-1' } };
 const DAY_US = 86_400_000_000n;
 
 interface Instance {
-  readonly child: ChildProcess;
+  readonly child: Child;
   readonly url: string;
 }
 
 const provider = new ImitationProvider();
-const children: ChildProcess[] = [];
+const children: Child[] = [];
 let server: SqlServer;
 let pool: pg.Pool;
 let folder: string;
@@ -33,11 +32,9 @@ let orderId = 0;
 
 async function startInstance(): Promise<Instance> {
   const args = [folder, server.adminUrl, providerUrl];
-  const child = fork('test/faults/payments/payments.child.mjs', args, { execArgv: [] });
+  const child = new Child<string>('test/faults/payments/payments.child.mjs', args);
   children.push(child);
-  const [url] = (await Promise.race([once(child, 'message'), once(child, 'exit')])) as [unknown];
-  if (typeof url !== 'string') throw new Error('The instance exited during its startup.');
-  return { child, url };
+  return { child, url: await child.receive() };
 }
 
 async function pay({ url }: Instance, key = 'key-1', request: object = REQUEST) {
@@ -66,7 +63,7 @@ beforeEach(() => {
 afterEach(() => a.child.kill('SIGCONT'));
 
 afterAll(async () => {
-  for (const child of children) child.kill('SIGKILL');
+  await Promise.all(children.map((child) => child.stop()));
   provider.stop();
   await pool.end();
   await Promise.all([server.stop(), rm(folder, { recursive: true })]);
@@ -124,7 +121,7 @@ describe('the payment recipe', () => {
 
   it('charges once if the process dies between the charge and the commit', async () => {
     const doomed = await startInstance();
-    provider.beforeNextReply = () => (doomed.child.kill('SIGKILL'), once(doomed.child, 'exit'));
+    provider.beforeNextReply = () => doomed.child.stop();
     await expect(pay(doomed)).rejects.toThrow('fetch failed');
     expect([provider.charges.size, await readReplies()]).toEqual([1, [null]]);
     expect(await pay(b)).toEqual(PAID);

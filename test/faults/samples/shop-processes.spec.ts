@@ -1,12 +1,11 @@
 // The shop as it is deployed: a gateway and two workers in separate processes, with the default lease.
-import { type ChildProcess, fork } from 'node:child_process';
-import { once } from 'node:events';
 import request from 'supertest';
 import { WorkerClient } from '../../../sample-app/src/gateway/worker.client.js';
 import { PLACE_ORDER } from '../../../sample-app/src/messages.js';
 import type { PaymentStatus } from '../../../sample-app/src/orders/payments.service.js';
 import type { PlaceOrderDto } from '../../../sample-app/src/orders/place-order.dto.js';
 import { freePorts } from '../../support/free-ports.js';
+import { Child } from '../../support/processes/child.js';
 import { firstInQuickRun } from '../../support/rounds.js';
 import { startRedis } from '../../support/servers/redis-server.js';
 import { startSqlServer } from '../../support/servers/sql-server.js';
@@ -21,23 +20,26 @@ const PATIENCE_MS = 120_000;
 const toOrder = (n: number) => ({ requestId: `Order-${n}`, buyer: `buyer-${n}`, sku: 'lamp' });
 const range = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => from + i);
 
+/** A worker sends its payment requests, and the spec replies. */
+type ShopProcess = Child<{ id: number; buyer: string; key: string }, { id: number; status: PaymentStatus }>;
+
 /** An imitation of a payment provider. It declines every third buyer, and charges each idempotency key once. */
 class Provider {
   readonly charges = new Map<string, { buyer: string; status: PaymentStatus }>();
-  readonly requests: { worker: ChildProcess; key: string; status: PaymentStatus; reply(): void }[] = [];
+  readonly requests: { worker: ShopProcess; key: string; status: PaymentStatus; reply(): void }[] = [];
   isHoldingReplies = true;
 
-  serve(worker: ChildProcess): void {
-    worker.on('message', ({ id, buyer, key }: { id: number; buyer: string; key: string }) => {
+  serve(worker: ShopProcess): void {
+    worker.onMessage(({ id, buyer, key }) => {
       const status = Number(buyer.split('-')[1]) % 3 === 0 ? 'declined' : 'paid';
       this.charges.set(key, { buyer, status });
-      const reply = () => void worker.send({ id, status });
+      const reply = () => worker.send({ id, status });
       this.requests.push({ worker, key, status, reply });
       if (!this.isHoldingReplies) reply();
     });
   }
 
-  listRequests(worker: ChildProcess) {
+  listRequests(worker: ShopProcess) {
     return this.requests.filter((each) => each.worker === worker);
   }
 }
@@ -50,23 +52,11 @@ describe('the shop with a gateway and two workers', () => {
   });
 
   /** Resolves when the process has logged that it is ready. */
-  async function start(env: NodeJS.ProcessEnv): Promise<ChildProcess> {
-    const child = fork('test/faults/samples/held-payments.child.mjs', { env, execArgv: [], silent: true });
-    const exited = once(child, 'exit');
-    cleanups.push(() => (child.kill('SIGKILL'), exited));
-    let output = '';
-    await new Promise<void>((onReady, onExit) => {
-      const read = (text: string) => /The shop is open|The worker is listening/.test((output += text)) && onReady();
-      for (const stream of [child.stdout!, child.stderr!]) stream.setEncoding('utf8').on('data', read);
-      exited.then(() => onExit(new Error(`The process has exited:\n${output}`)), onExit);
-    });
+  async function start(env: NodeJS.ProcessEnv): Promise<ShopProcess> {
+    const child: ShopProcess = new Child('test/faults/samples/held-payments.child.mjs', [], { env, silent: true });
+    cleanups.push(() => child.stop());
+    await child.until('its startup line', () => /The shop is open|The worker is listening/.test(child.output));
     return child;
-  }
-
-  async function stop(child: ChildProcess, signal: NodeJS.Signals): Promise<void> {
-    const exited = once(child, 'exit');
-    child.kill(signal);
-    await exited;
   }
 
   it.each(
@@ -124,7 +114,7 @@ describe('the shop with a gateway and two workers', () => {
       buying.push(...range(0, INTERRUPTED).map((n) => buy(toOrder(n))));
 
       paused.kill('SIGSTOP');
-      await stop(killed, 'SIGKILL');
+      await killed.stop('SIGKILL');
       const replacement = await startWorker(firstPort);
       provider.isHoldingReplies = false;
       for (const { reply } of provider.listRequests(replacement)) reply();
@@ -145,7 +135,7 @@ describe('the shop with a gateway and two workers', () => {
         buying.push(buy(order), buy(order), buy({ ...order, requestId: `${order.requestId}-again` }));
       await Promise.all(buying);
       // A graceful shutdown waits for any stale call that is still running.
-      await stop(paused, 'SIGTERM');
+      await paused.stop('SIGTERM');
       // A buyer may have been told "sold out" just before a payment was declined.
       let next = BUYERS;
       do await buy(toOrder(next++));

@@ -1,23 +1,17 @@
-import { type ChildProcess, fork } from 'node:child_process';
-import { once } from 'node:events';
-import { pollUntil } from '../timing/poll-until.js';
+import { Child } from '../processes/child.js';
 
 /** A NestJS application in a process of its own. See bank.child.mjs. */
 export class Bank {
-  readonly #events = new Set<unknown>();
-
-  private constructor(private readonly child: ChildProcess) {
-    child.on('message', (event) => this.#events.add(event));
-  }
+  private constructor(private readonly child: Child<string>) {}
 
   static async start(url: string): Promise<Bank> {
-    const bank = new Bank(fork('test/support/cli/bank.child.mjs', [url], { execArgv: [] }));
+    const bank = new Bank(new Child('test/support/cli/bank.child.mjs', [url]));
     await bank.until('ready');
     return bank;
   }
 
   get pid(): number {
-    return this.child.pid ?? 0;
+    return this.child.pid;
   }
 
   send(...call: ['withdraw', string] | ['transfer', string, string] | ['continue']): void {
@@ -25,10 +19,10 @@ export class Bank {
   }
 
   until(event: string): Promise<void> {
-    return pollUntil(`the bank reports "${event}"`, () => Promise.resolve(this.#events.has(event)), 60_000);
+    return this.child.until(`"${event}"`, () => this.child.messages.includes(event), 60_000);
   }
 
   async stop(): Promise<void> {
-    if (this.child.kill('SIGKILL')) await once(this.child, 'exit');
+    await this.child.stop();
   }
 }

@@ -12,6 +12,8 @@ let watched;
 const now = () => process.hrtime.bigint().toString();
 
 const commands = {
+  /** The reply tells the parent that the backend is open. */
+  ready() {},
   async acquire({ key, options }) {
     lease = await locks.acquire(key, options);
     lease.assertHeld();
@@ -72,12 +74,11 @@ const commands = {
   },
 };
 
-process.on('message', async ({ id, command, input }) => {
+process.on('message', async ({ id, command, args }) => {
   try {
-    const output = await commands[command](input);
-    if (process.connected) process.send({ id, output });
+    const result = await commands[command](...args);
+    if (process.connected) process.send({ id, result });
   } catch (error) {
     process.send({ id, error: `${error.name}: ${error.message}` });
   }
 });
-process.send({ ready: true });

@@ -1,7 +1,5 @@
-import { type ChildProcess, fork } from 'node:child_process';
-import { once } from 'node:events';
-import { join } from 'node:path';
 import type { LockOptions, UsingOptions } from '../../../lib/core/index.js';
+import { CommandChild } from './command-child.js';
 import { signalTree } from './signal-tree.js';
 
 export interface GrantInfo {
@@ -33,44 +31,40 @@ export interface WorkRun {
   readonly endedAt?: string;
 }
 
-interface Reply {
-  readonly id?: number;
-  readonly output?: unknown;
-  readonly error?: string;
+/** The commands of contender.child.mjs. */
+interface Commands {
+  ready(): undefined;
+  acquire(input: { key: string; options: LockOptions }): GrantInfo;
+  work(input: { key: string; options: UsingOptions; blockMs: number }): WorkRun;
+  startIndependentWaiters(input: { keys: readonly string[]; callers: number; options: UsingOptions }): undefined;
+  startLocalWaiters(input: { key: string; callers: number; options: UsingOptions }): undefined;
+  watch(): undefined;
+  watched(): WatchResult;
+  heldUntil(): string;
+  release(): unknown;
 }
 
 /** A child process with its own Locker. A test can kill or pause it with real signals. */
 export class Contender {
-  readonly #pendingCalls = new Map<number, (reply: Reply) => void>();
-  #nextCallId = 0;
-
-  private constructor(private readonly child: ChildProcess) {
-    child.on('message', (reply: Reply) => {
-      this.#pendingCalls.get(reply.id ?? -1)?.(reply);
-    });
-    child.once('exit', () => {
-      for (const settle of this.#pendingCalls.values()) settle({ error: 'the process has exited' });
-    });
-  }
+  private constructor(private readonly child: CommandChild<Commands>) {}
 
   static async start(url: string): Promise<Contender> {
-    // The child loads the built package, because it has no Jest to compile TypeScript.
-    const child = fork(join(process.cwd(), 'test/support/processes/contender.child.mjs'), [url], { execArgv: [] });
-    await once(child, 'message');
+    const child = new CommandChild<Commands>('test/support/processes/contender.child.mjs', [url]);
+    await child.call('ready');
     return new Contender(child);
   }
 
   get pid(): number {
-    return this.child.pid ?? 0;
+    return this.child.pid;
   }
 
   acquire(key: string, options: LockOptions): Promise<GrantInfo> {
-    return this.#call('acquire', { key, options }) as Promise<GrantInfo>;
+    return this.child.call('acquire', { key, options });
   }
 
   /** Calls `using()` with a callback that blocks the event loop for `blockMs`. */
   work(key: string, options: UsingOptions, blockMs = 0): Promise<WorkRun> {
-    return this.#call('work', { key, options, blockMs }) as Promise<WorkRun>;
+    return this.child.call('work', { key, options, blockMs });
   }
 
   /** Starts `callers` waiters for each key. They share the backend connection, but no local queue. */
@@ -79,22 +73,22 @@ export class Contender {
     callers: number,
     options: { lease: number; wait: number },
   ): Promise<void> {
-    await this.#call('startIndependentWaiters', { keys, callers, options });
+    await this.child.call('startIndependentWaiters', { keys, callers, options });
   }
 
   /** Starts `callers` waiters in the process's local queue for the key. */
   async startLocalWaiters(key: string, callers: number, options: { lease: number; wait: number }): Promise<void> {
-    await this.#call('startLocalWaiters', { key, callers, options });
+    await this.child.call('startLocalWaiters', { key, callers, options });
   }
 
   /** Makes the process call `assertHeld()` continuously from now on. */
   async watch(): Promise<void> {
-    await this.#call('watch');
+    await this.child.call('watch');
   }
 
   /** Resolves when `assertHeld()` has thrown. */
   watched(): Promise<WatchResult> {
-    return this.#call('watched') as Promise<WatchResult>;
+    return this.child.call('watched');
   }
 
   /**
@@ -102,33 +96,19 @@ export class Contender {
    * lost.
    */
   async heldUntil(): Promise<bigint> {
-    return BigInt((await this.#call('heldUntil')) as string);
+    return BigInt(await this.child.call('heldUntil'));
   }
 
   release(): Promise<unknown> {
-    return this.#call('release');
+    return this.child.call('release');
   }
 
   signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
-    signalTree(this.child, signal);
+    signalTree(this.child.process, signal);
   }
 
   /** Kills the process with SIGKILL, so that it cannot clean up. */
   async kill(): Promise<void> {
-    if (this.child.exitCode !== null || this.child.signalCode !== null) return;
-    this.child.kill('SIGKILL');
-    await once(this.child, 'exit');
-  }
-
-  #call(command: string, input?: unknown): Promise<unknown> {
-    const id = this.#nextCallId++;
-    return new Promise((resolve, reject) => {
-      this.#pendingCalls.set(id, ({ output, error }) => {
-        this.#pendingCalls.delete(id);
-        if (error === undefined) resolve(output);
-        else reject(new Error(`${command}: ${error}`));
-      });
-      this.child.send({ id, command, input });
-    });
+    await this.child.stop();
   }
 }

@@ -11,9 +11,7 @@
  * The seed fixes the calls, but not their timing.
  */
 
-import { fork } from 'node:child_process';
-import { once } from 'node:events';
-import { text } from 'node:stream/consumers';
+import { Child } from '../../../support/processes/child.js';
 import { rounds, SEED } from '../../../support/rounds.js';
 
 const CALLS = 300;
@@ -32,16 +30,16 @@ export interface Run {
 
 /** Runs a script of this folder, and returns its report if that has no problems. */
 export async function runChild<Report>(script: string, settings: object, execPath: string): Promise<Report> {
-  const child = fork(`test/faults/fencing/accounting/${script}`, [JSON.stringify(settings)], {
+  const path = `test/faults/fencing/accounting/${script}`;
+  const child = new Child<Report & { readonly problems: readonly string[] }>(path, [JSON.stringify(settings)], {
     execPath,
     execArgv: ['--no-warnings'],
-    stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+    silent: true,
   });
-  let report: { readonly problems: readonly string[] } | undefined;
-  child.once('message', (message) => (report = message as typeof report));
-  const [errors] = await Promise.all([text(child.stderr!), once(child, 'close')]);
-  expect(report?.problems ?? [`The process crashed. ${errors}`]).toEqual([]);
-  return report as Report;
+  await child.exited;
+  const report = await child.receive();
+  expect(report.problems).toEqual([]);
+  return report;
 }
 
 /** @param execPath The Node executable. */

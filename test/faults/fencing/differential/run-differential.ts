@@ -1,7 +1,5 @@
 // The client's own transaction is the reference for `transaction: true`, except where the manual says otherwise.
-import { fork } from 'node:child_process';
-import { once } from 'node:events';
-import { text } from 'node:stream/consumers';
+import { Child } from '../../../support/processes/child.js';
 import { rounds, SEED } from '../../../support/rounds.js';
 import { type Comparison, findDifferences } from './differences.js';
 
@@ -27,15 +25,15 @@ export async function expectNoDifferences(
 ): Promise<void> {
   const { DIFFERENTIAL_BUILD: build, DIFFERENTIAL_PROGRAM: program } = process.env;
   const seeds = Array.from({ length: SEED_COUNT }, (_, i) => SEED + i);
-  const child = fork(`${FOLDER}/differential.child.mjs`, [JSON.stringify({ ...run, seeds, program })], {
+  const settings = JSON.stringify({ ...run, seeds, program });
+  const child = new Child<Comparison[]>(`${FOLDER}/differential.child.mjs`, [settings], {
     execPath,
     execArgv: ['--no-warnings', '--expose-gc', ...(build ? [`--import=${FOLDER}/other-build.entry.mjs`] : [])],
-    stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+    silent: true,
   });
-  let comparisons: Comparison[] = [];
-  child.once('message', (message) => (comparisons = message as Comparison[]));
-  const [errors] = await Promise.all([text(child.stderr!), once(child, 'close')]);
-  if (comparisons.length === 0) throw new Error(`The process has crashed. ${errors}`);
+  await child.exited;
+  const comparisons = await child.receive();
+  expect(comparisons).not.toHaveLength(0);
 
   const differences = comparisons.flatMap((comparison) => findDifferences(comparison, run));
   if (differences.length > 0) throw new Error(differences.join('\n'));

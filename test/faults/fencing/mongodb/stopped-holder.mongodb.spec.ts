@@ -1,9 +1,8 @@
 // Measures the figures of "MongoDB" in docs/reference/transactions.md.
-import { type ChildProcess, fork } from 'node:child_process';
-import { once } from 'node:events';
 import { MongoClient } from 'mongodb';
 import { fencedTransaction, mongodb } from '../../../../lib/backends/mongodb/index.js';
 import { LockBackendError, Locker } from '../../../../lib/core/index.js';
+import { Child } from '../../../support/processes/child.js';
 import { MongodbReplicaSet } from '../../../support/servers/mongodb-replica-set.js';
 import { printNote } from '../../../support/print-note.js';
 
@@ -11,7 +10,7 @@ const LEASE_MS = 3_000;
 const STALL_MS = 3_000;
 
 describe.each([60, 10])('with a transactionLifetimeLimitSeconds of %d', (limitSeconds) => {
-  const children: ChildProcess[] = [];
+  const children: Child[] = [];
   let replicaSet: MongodbReplicaSet;
   let client: MongoClient;
   let locker: Locker;
@@ -23,7 +22,7 @@ describe.each([60, 10])('with a transactionLifetimeLimitSeconds of %d', (limitSe
   }, 300_000);
 
   afterAll(async () => {
-    for (const child of children) child.kill('SIGKILL');
+    await Promise.all(children.map((child) => child.stop()));
     await locker.close();
     await client.close();
     await replicaSet.stop();
@@ -39,15 +38,10 @@ describe.each([60, 10])('with a transactionLifetimeLimitSeconds of %d', (limitSe
         ),
       );
     await sell();
-    const child = fork(
-      'test/faults/fencing/mongodb/stopped-holder.child.mjs',
-      [replicaSet.url, signal, `${LEASE_MS}`],
-      {
-        execArgv: [],
-      },
-    );
+    const args = [replicaSet.url, signal, `${LEASE_MS}`];
+    const child = new Child('test/faults/fencing/mongodb/stopped-holder.child.mjs', args);
     children.push(child);
-    await once(child, 'message');
+    await child.receive();
     child.kill(signal);
     const stoppedAt = performance.now();
     for (let failures = 0; ; failures++) {
@@ -72,7 +66,7 @@ describe.each([60, 10])('with a transactionLifetimeLimitSeconds of %d', (limitSe
     const [{ child: paused }] = results;
     paused.kill('SIGCONT');
     paused.send('continue');
-    expect((await once(paused, 'message'))[0]).toBe('LOCK_LOST');
+    expect(await paused.receive()).toBe('LOCK_LOST');
     for (const { blockedMs, failures, read } of results) {
       expect(await read()).toMatchObject({ sold: 2 });
       expect(failures).toBeGreaterThan(0);

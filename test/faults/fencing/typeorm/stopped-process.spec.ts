@@ -1,20 +1,18 @@
-import { type ChildProcess, fork } from 'node:child_process';
-import { once } from 'node:events';
-import { join } from 'node:path';
 import { fencedTransaction } from '../../../../lib/backends/typeorm/index.js';
 import { FencingFixture, createLocker, sell, readSold, createStock } from '../../../support/fencing/fencing.fixture.js';
+import { Child } from '../../../support/processes/child.js';
 
 const LEASE_MS = 2_000;
 
 describe.each(['postgres', 'mariadb'] as const)('fenced transactions on %s when a process stops', (engine) => {
   let fixture: FencingFixture;
-  let child: ChildProcess | undefined;
+  let child: Child | undefined;
 
   beforeAll(async () => {
     fixture = await FencingFixture.start(engine);
   }, 120_000);
 
-  afterEach(() => child?.kill('SIGKILL'));
+  afterEach(() => child?.stop());
   afterAll(() => fixture.stop());
 
   it.each(['a query', 'the commit'])(
@@ -22,14 +20,9 @@ describe.each(['postgres', 'mariadb'] as const)('fenced transactions on %s when 
     async (nextStep) => {
       const dataSource = await fixture.open();
       const { id, key } = await createStock(dataSource);
-      child = fork(
-        join(process.cwd(), 'test/faults/fencing/typeorm/stopped-process.child.mjs'),
-        [engine, fixture.url, key, `${LEASE_MS}ms`, nextStep],
-        {
-          execArgv: [],
-        },
-      );
-      await once(child, 'message');
+      const args = [engine, fixture.url, key, `${LEASE_MS}ms`, nextStep];
+      child = new Child('test/faults/fencing/typeorm/stopped-process.child.mjs', args);
+      await child.receive();
       child.kill('SIGSTOP');
       const startedAt = performance.now();
       const lease = await createLocker().acquire(key);
@@ -41,7 +34,7 @@ describe.each(['postgres', 'mariadb'] as const)('fenced transactions on %s when 
       child.send('resume');
       child.kill('SIGCONT');
       const cause = nextStep === 'a query' ? { hasCause: true } : {};
-      expect((await once(child, 'message'))[0]).toMatchObject({ code: 'LOCK_LOST', completed: false, ...cause });
+      expect(await child.receive()).toMatchObject({ code: 'LOCK_LOST', completed: false, ...cause });
       expect(await readSold(dataSource, id)).toBe(1);
     },
   );

@@ -74,9 +74,9 @@ const commands = {
   },
 };
 
-process.on('message', async ({ command, args }) => {
+process.on('message', async ({ id, command, args }) => {
   await commands[command](...args);
   await Promise.all(calls.splice(0));
-  process.send({ runs: runs.splice(0), module: import.meta.resolve('nestjs-locked') });
+  process.send({ id, result: { runs: runs.splice(0), module: import.meta.resolve('nestjs-locked') } });
 });
 process.on('disconnect', () => process.exit());

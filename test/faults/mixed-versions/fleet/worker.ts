@@ -1,4 +1,3 @@
-import { type ChildProcess, fork } from 'node:child_process';
 import type {
   CallOptions,
   ClaimOptions,
@@ -7,6 +6,7 @@ import type {
   RevokeOptions,
   RevokeResult,
 } from '../../../../lib/core/index.js';
+import { CommandChild } from '../../../support/processes/command-child.js';
 
 export const WORKER_SCRIPT = 'test/faults/mixed-versions/fleet/worker.child.mjs';
 
@@ -78,58 +78,9 @@ interface Commands {
   acquireAll(keys: readonly string[]): undefined;
 }
 
-interface Reply {
-  readonly id: number;
-  readonly result?: unknown;
-  readonly error?: string;
-}
-
 /** A child process with one `Locker`. */
-export class Worker {
-  readonly #child: ChildProcess;
-  readonly #exited: Promise<Error>;
-  readonly #pending = new Map<number, (reply: Reply) => void>();
-  #nextId = 0;
-
-  constructor(
-    readonly name: string,
-    script: string,
-    url: string,
-  ) {
-    const args = [name, url, String(TICK_MS)];
-    this.#child = fork(script, args, { execArgv: [], stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
-    let stderr = '';
-    this.#child.stderr?.setEncoding('utf8').on('data', (chunk: string) => (stderr += chunk));
-    this.#child.on('error', (error) => (stderr += `${error.message}\n`));
-    this.#child.on('message', (reply: Reply) => this.#pending.get(reply.id)?.(reply));
-    this.#exited = new Promise((resolve) => {
-      this.#child.once('close', (code, signal) => {
-        resolve(new Error(`Worker ${name} exited with ${String(signal ?? code)}.\n${stderr}`));
-      });
-    });
-  }
-
-  get pid(): number | undefined {
-    return this.#child.pid;
-  }
-
-  /** Runs a command in the child process. Rejects if the command throws or the process exits. */
-  async call<Name extends keyof Commands>(
-    command: Name,
-    ...args: Parameters<Commands[Name]>
-  ): Promise<ReturnType<Commands[Name]>> {
-    const id = this.#nextId++;
-    const replied = new Promise<Reply>((resolve) => this.#pending.set(id, resolve));
-    this.#child.send({ id, command, args });
-    const reply = await Promise.race([replied, this.#exited]);
-    this.#pending.delete(id);
-    if (reply instanceof Error) throw reply;
-    if (reply.error !== undefined) throw new Error(`${command} failed in worker ${this.name}: ${reply.error}`);
-    return reply.result as ReturnType<Commands[Name]>;
-  }
-
-  async stop(): Promise<void> {
-    this.#child.kill('SIGKILL');
-    await this.#exited;
+export class Worker extends CommandChild<Commands> {
+  constructor(name: string, script: string, url: string) {
+    super(script, [name, url, String(TICK_MS)], { name, silent: true });
   }
 }

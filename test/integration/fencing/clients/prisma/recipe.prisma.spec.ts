@@ -1,10 +1,9 @@
 // Installs the packed package into `test/package/joined-app`, whose services use only their injected clients.
-import { type ChildProcess, fork } from 'node:child_process';
-import { once } from 'node:events';
 import { cp, symlink } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { useBank } from '../../../../support/fencing/bank.fixture.js';
 import { pack, type Packed, runNpm } from '../../../../support/package/packed.js';
+import { Child } from '../../../../support/processes/child.js';
 import { runNode } from '../../../../support/processes/run-node.js';
 import { assertDeclared } from '../../../../support/servers/assert-declared.mjs';
 import { type Server, startServer } from '../../../../support/servers/start-server.js';
@@ -51,26 +50,22 @@ afterAll(async () => {
   await packed.remove();
 }, 120_000);
 
-const receive = async (child: ChildProcess): Promise<unknown> => (await once(child, 'message'))[0];
-
-function deposit(child: ChildProcess, ids: number[], amount: number, pauses = false): Promise<unknown> {
+function deposit(child: Child, ids: number[], amount: number, pauses = false): Promise<unknown> {
   child.send({ ids, amount, pauses });
-  return receive(child);
+  return child.receive();
 }
 
 describe.each(APPS)('an unchanged service in a new application with %s', (_, folder) => {
-  let first: ChildProcess;
-  let second: ChildProcess;
+  let first: Child;
+  let second: Child;
 
   beforeAll(async () => {
-    const start = () => fork(join(packed.folder, folder, 'main.js'), [bank.url, redis.url], { execArgv: [] });
+    const start = () => new Child(join(packed.folder, folder, 'main.js'), [bank.url, redis.url]);
     [first, second] = [start(), start()];
-    await Promise.all([first, second].map(receive));
+    await Promise.all([first.receive(), second.receive()]);
   }, 120_000);
 
-  afterAll(() => {
-    for (const child of [first, second]) child.kill('SIGKILL');
-  });
+  afterAll(() => Promise.all([first.stop(), second.stop()]));
 
   it('rolls back if the method throws', async () => {
     expect(await deposit(first, [1], -101)).toEqual(['Error: overdrawn']);
@@ -88,7 +83,7 @@ describe.each(APPS)('an unchanged service in a new application with %s', (_, fol
     expect(await deposit(first, [1], 1, true)).toBe('paused');
     expect(await deposit(second, [1], 10)).toEqual(['done']);
     first.kill('SIGCONT');
-    expect(await receive(first)).toEqual([expect.stringMatching(/^LockLostError/)]);
+    expect(await first.receive()).toEqual([expect.stringMatching(/^LockLostError/)]);
     expect(await bank.balances()).toEqual([110, 100, 100]);
   }, 120_000);
 });
