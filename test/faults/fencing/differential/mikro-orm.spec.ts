@@ -1,172 +1,190 @@
 // Like differential.spec.ts, but also compares the request's entities and their next flush. `ALLOWED` in
-// mikro-orm.child.mjs lists the allowed differences.
-import { installForChild, useBank } from '../../../support/fencing/bank.fixture.js';
-import { runNode } from '../../../support/processes/run-node.js';
+// mikro-orm/request.comparison.ts lists the allowed differences.
+import { allowWarnings } from '../../../support/allow-warnings.js';
+import { useBank } from '../../../support/fencing/bank.fixture.js';
+import { openLibrary } from '../../../support/fencing/mikro-orm/library.fixture.mjs';
+import { FOLDERS, MAJOR_VERSIONS, PARALLEL_QUERIES } from '../../../support/fencing/mikro-orm/versions.fixture.js';
 import { IS_FULL_RUN, SEED } from '../../../support/rounds.js';
+import * as branches from './mikro-orm/branches.comparison.js';
+import * as hooks from './mikro-orm/hooks.comparison.js';
+import type { Library } from './mikro-orm/hooks.steps.js';
+import * as requests from './mikro-orm/request.comparison.js';
 
-const SCRIPT = 'test/faults/fencing/differential/mikro-orm.child.mjs';
-const BRANCHES_SCRIPT = 'test/faults/fencing/differential/mikro-orm-branches.child.mjs';
-const HOOKS_SCRIPT = 'test/faults/fencing/differential/mikro-orm-hooks.child.mjs';
 const SEED_COUNT = Number(process.env['DIFFERENTIAL_SEEDS'] ?? (IS_FULL_RUN ? 3 : 1));
-const BUILD = process.env['DIFFERENTIAL_BUILD'] ?? '.';
 const SEEDS = Array.from({ length: SEED_COUNT }, (_, i) => SEED + i);
 
-/** Programs that run whatever the seeds are. A step is a name in `mikro-orm.model.mjs` and the ID of a row. */
-const EXAMPLES = {
-  'fills the inverse side of a new one-to-one relation': [{ loads: [['order', 2]], method: [['invoice: create', 2]] }],
-  'keeps an unflushed one-to-one relation': [
-    { unflushed: [['invoice: create', 2]], method: [['graph', 2]] },
-    { unflushed: [['invoice: detach', 1]], method: [['graph', 1]] },
-  ],
-  'keeps entities with the same class name apart': [{ loads: [['account', 1]], method: [['bonus', 1]] }],
-  'keeps an unflushed value for a NULL column': [{ unflushed: [['note: set', 2]], method: [['order', 2]] }],
-  'keeps an unflushed date, JSON value or embeddable if the method updates the row': [
-    'date: set',
-    'JSON: set',
-    'billing: assign',
-    'city: set',
-  ].map((step) => ({ unflushed: [[step, 1]], method: [['zip: set', 1]] })),
-  'combines the changes to a collection': [{ unflushed: [['tag 1: toggle', 1]], method: [['tag 3: toggle', 1]] }],
-  "removes the request's entity from a refreshed collection": [
-    { loads: [['graph', 1]], method: [['graph', 1]], later: [['tag 1: toggle', 1]] },
-  ],
-  'removes a returned entity from a refreshed collection': [
-    { loads: [['graph', 1]], method: [['lines: first', 1]], changesResult: true },
-  ],
-  'refreshes a collection whose change the request has flushed': [
-    {
-      later: [
-        ['lines: move', 1],
-        ['tag 1: toggle', 1],
-      ],
-    },
-    {
-      method: [
-        ['lines: move', 2],
-        ['tag 1: toggle', 1],
-      ],
-    },
-  ],
-  'does not insert a deleted row again': [
-    { loads: [['graph', 1]], method: [['graph', 1]], collects: true },
-    { method: [['lines: delete', 1]] },
-  ],
-};
-
-/** A program of `mikro-orm-hooks.child.mjs` with one hook. A step is a change and the index of a folder. */
-const withHook = (event: string, read: string, ...steps: [string, number][]) => ({
-  hooks: [[event, read]],
-  populate: [],
-  steps,
-});
-
-const HOOK_EXAMPLES = {
-  'stores a new parent': withHook('afterCreate', 'its entity', ['folder: create with a new parent', 0]),
-  'stores a new parent if the hook of another entity loads the child': withHook(
-    'afterCreate',
-    'all folders',
-    ['folder: create with a new parent', 0],
-    ['folder: create after its parent', 0],
-  ),
-  'stores a new parent in a column with a default': withHook('afterDelete', 'a count', [
-    'folder: create with a new origin',
-    0,
-  ]),
-  'stores two unique values': withHook('beforeUpdate', 'all folders', ['code: set', 0], ['code: set', 1]),
-  'stores an update of an entity that a hook refreshes': withHook(
-    'afterCreate',
-    'a folder with refresh()',
-    ['size: set', 1],
-    ['files: create', 0],
-  ),
-  'stores a moved child whose old owner a hook loads': withHook(
-    'afterCreate',
-    'all folders with files',
-    ['files: move', 0],
-    ['parent: create', 0],
-  ),
-  'stores a new entity with a new tag': withHook('afterCreate', 'its collections', [
-    'folder: create with a new tag',
-    0,
-  ]),
-  'stores a new tag if a hook loads the other tags afterwards': withHook(
-    'afterDelete',
-    'all tags with folders',
-    ['tags: create', 0],
-    ['files: orphan', 0],
-  ),
-  'deletes an orphan that a hook reloads': withHook('beforeDelete', 'its entity with relations and refresh', [
-    'files: orphan',
-    0,
-  ]),
-  'deletes an orphan whose owner a hook loads': withHook(
-    'afterUpdate',
-    'its collections',
-    ['size: set', 0],
-    ['files: orphan', 0],
-  ),
-};
+allowWarnings(PARALLEL_QUERIES);
 
 const bank = useBank('postgres');
 
-describe.each(IS_FULL_RUN ? [6, 7] : [6])('like em.transactional() of MikroORM %i, a fenced transaction', (version) => {
-  let differences: Record<string, string[]>;
+describe.each(MAJOR_VERSIONS)('like em.transactional() of MikroORM %s, a fenced transaction', (version) => {
+  const setups: requests.Setup[] = [];
+
+  async function expectNoDifference(program: requests.Program): Promise<void> {
+    for (const setup of setups) expect(await requests.compare(setup, program)).toEqual([]);
+  }
 
   beforeAll(async () => {
-    const program = version === 7 ? await installForChild('clients') : process.execPath;
-    await bank.query('DELETE FROM nestjs_locked_fences');
-    const options = { url: bank.adminUrl, version, seeds: SEEDS, count: 5, examples: EXAMPLES, build: BUILD };
-    const { code, output } = await runNode(['--expose-gc', SCRIPT, JSON.stringify(options)], { program });
-    if (code !== 0) throw new Error(output);
-    differences = JSON.parse(output) as typeof differences;
-  }, 600_000);
+    for (const forceUndefined of [false, true])
+      setups.push(await requests.open(version, bank.adminUrl, forceUndefined));
+  }, 120_000);
 
-  it.each(Object.keys(EXAMPLES))('%s', (title) => {
-    expect(differences[title]).toEqual([]);
+  afterAll(() => Promise.all(setups.map(({ app }) => app.close())));
+
+  it('fills the inverse side of a new one-to-one relation', async () => {
+    await expectNoDifference([{ loads: [['order', 2]], method: [['invoice: create', 2]] }]);
   });
 
-  it.each(SEEDS)('runs the programs of seed %i', (seed) => {
-    expect(differences[seed]).toEqual([]);
+  it('keeps an unflushed one-to-one relation', async () => {
+    await expectNoDifference([
+      { unflushed: [['invoice: create', 2]], method: [['graph', 2]] },
+      { unflushed: [['invoice: detach', 1]], method: [['graph', 1]] },
+    ]);
   });
-});
 
-describe.each(IS_FULL_RUN ? [6, 7] : [6])('with MikroORM %i, parallel branches with joined methods', (version) => {
+  it('keeps entities with the same class name apart', async () => {
+    await expectNoDifference([{ loads: [['account', 1]], method: [['bonus', 1]] }]);
+  });
+
+  it('keeps an unflushed value for a NULL column', async () => {
+    await expectNoDifference([{ unflushed: [['note: set', 2]], method: [['order', 2]] }]);
+  });
+
+  it('keeps an unflushed date, JSON value or embeddable if the method updates the row', async () => {
+    const steps = ['date: set', 'JSON: set', 'billing: assign', 'city: set'] as const;
+    await expectNoDifference(steps.map((step) => ({ unflushed: [[step, 1]], method: [['zip: set', 1]] })));
+  });
+
+  it('combines the changes to a collection', async () => {
+    await expectNoDifference([{ unflushed: [['tag 1: toggle', 1]], method: [['tag 3: toggle', 1]] }]);
+  });
+
+  it("removes the request's entity from a refreshed collection", async () => {
+    await expectNoDifference([{ loads: [['graph', 1]], method: [['graph', 1]], later: [['tag 1: toggle', 1]] }]);
+  });
+
+  it('removes a returned entity from a refreshed collection', async () => {
+    await expectNoDifference([{ loads: [['graph', 1]], method: [['lines: first', 1]], changesResult: true }]);
+  });
+
+  it('refreshes a collection whose change the request has flushed', async () => {
+    await expectNoDifference([
+      {
+        later: [
+          ['lines: move', 1],
+          ['tag 1: toggle', 1],
+        ],
+      },
+      {
+        method: [
+          ['lines: move', 2],
+          ['tag 1: toggle', 1],
+        ],
+      },
+    ]);
+  });
+
+  it('does not insert a deleted row again', async () => {
+    await expectNoDifference([
+      { loads: [['graph', 1]], method: [['graph', 1]], collects: true },
+      { method: [['lines: delete', 1]] },
+    ]);
+  });
+
   it.each(SEEDS)(
-    'store what their changes store one after the other, with seed %i',
+    'runs the programs of seed %i',
     async (seed) => {
-      const program = version === 7 ? await installForChild('clients') : process.execPath;
-      await bank.query('DELETE FROM nestjs_locked_fences');
-      const options = { url: bank.adminUrl, version, seeds: [seed], count: IS_FULL_RUN ? 100 : 25, build: BUILD };
-      // pg deprecates the parallel queries of MikroORM 6.
-      const { code, output } = await runNode(['--no-deprecation', BRANCHES_SCRIPT, JSON.stringify(options)], {
-        program,
-      });
-      if (code !== 0) throw new Error(output);
-
-      expect(JSON.parse(output)).toEqual({ [seed]: [] });
+      for (const setup of setups) {
+        for (const program of requests.generatePrograms(setup, seed, 5))
+          expect(await requests.compare(setup, program)).toEqual([]);
+      }
     },
     600_000,
   );
 });
 
-describe.each(IS_FULL_RUN ? [6, 7] : [6])('with MikroORM %i and hooks that read, a joined transaction', (version) => {
-  let differences: Record<string, string[]>;
+describe.each(MAJOR_VERSIONS)('with MikroORM %s, parallel branches with joined methods', (version) => {
+  let setup: branches.Setup;
 
   beforeAll(async () => {
-    const program = version === 7 ? await installForChild('clients') : process.execPath;
-    await bank.query('DELETE FROM nestjs_locked_fences');
-    const count = IS_FULL_RUN ? 50 : 20;
-    const options = { url: bank.adminUrl, version, seeds: SEEDS, count, examples: HOOK_EXAMPLES, build: BUILD };
-    const { code, output } = await runNode(['--no-deprecation', HOOKS_SCRIPT, JSON.stringify(options)], { program });
-    if (code !== 0) throw new Error(output);
-    differences = JSON.parse(output) as typeof differences;
-  }, 600_000);
+    setup = await branches.open(version, bank.adminUrl);
+  }, 120_000);
 
-  it.each(Object.keys(HOOK_EXAMPLES))('%s', (title) => {
-    expect(differences[title]).toEqual([]);
+  afterAll(() => setup.app.close());
+
+  it.each(SEEDS)(
+    'store what their changes store one after the other, with seed %i',
+    async (seed) => {
+      for (const program of branches.generatePrograms(seed, IS_FULL_RUN ? 100 : 25))
+        expect(await branches.compare(setup, program)).toEqual([]);
+    },
+    600_000,
+  );
+});
+
+describe.each(MAJOR_VERSIONS)('with MikroORM %s and hooks that read, a joined transaction', (version) => {
+  let library: Library;
+
+  async function expectNoDifference(hook: hooks.Hook, ...steps: hooks.Step[]): Promise<void> {
+    expect(await hooks.compare(library, { hooks: [hook], populate: [], steps })).toEqual([]);
+  }
+
+  beforeAll(async () => {
+    library = await openLibrary({ url: bank.adminUrl, folder: FOLDERS[version] });
+  }, 120_000);
+
+  afterAll(() => library.close());
+
+  it('stores a new parent', async () => {
+    await expectNoDifference(['afterCreate', 'its entity'], ['folder: create with a new parent', 0]);
   });
 
-  it.each(SEEDS)('stores what em.transactional() stores, with seed %i', (seed) => {
-    expect(differences[seed]).toEqual([]);
+  it('stores a new parent if the hook of another entity loads the child', async () => {
+    await expectNoDifference(
+      ['afterCreate', 'all folders'],
+      ['folder: create with a new parent', 0],
+      ['folder: create after its parent', 0],
+    );
   });
+
+  it('stores a new parent in a column with a default', async () => {
+    await expectNoDifference(['afterDelete', 'a count'], ['folder: create with a new origin', 0]);
+  });
+
+  it('stores two unique values', async () => {
+    await expectNoDifference(['beforeUpdate', 'all folders'], ['code: set', 0], ['code: set', 1]);
+  });
+
+  it('stores an update of an entity that a hook refreshes', async () => {
+    await expectNoDifference(['afterCreate', 'a folder with refresh()'], ['size: set', 1], ['files: create', 0]);
+  });
+
+  it('stores a moved child whose old owner a hook loads', async () => {
+    await expectNoDifference(['afterCreate', 'all folders with files'], ['files: move', 0], ['parent: create', 0]);
+  });
+
+  it('stores a new entity with a new tag', async () => {
+    await expectNoDifference(['afterCreate', 'its collections'], ['folder: create with a new tag', 0]);
+  });
+
+  it('stores a new tag if a hook loads the other tags afterwards', async () => {
+    await expectNoDifference(['afterDelete', 'all tags with folders'], ['tags: create', 0], ['files: orphan', 0]);
+  });
+
+  it('deletes an orphan that a hook reloads', async () => {
+    await expectNoDifference(['beforeDelete', 'its entity with relations and refresh'], ['files: orphan', 0]);
+  });
+
+  it('deletes an orphan whose owner a hook loads', async () => {
+    await expectNoDifference(['afterUpdate', 'its collections'], ['size: set', 0], ['files: orphan', 0]);
+  });
+
+  it.each(SEEDS)(
+    'stores what em.transactional() stores, with seed %i',
+    async (seed) => {
+      for (const program of hooks.generatePrograms(library, seed, IS_FULL_RUN ? 50 : 20))
+        expect(await hooks.compare(library, program)).toEqual([]);
+    },
+    600_000,
+  );
 });

@@ -1,9 +1,9 @@
 // @ts-check
 // An application whose entities need every step of a flush: a self-reference, a unique column, children with orphan
-// removal, and a many-to-many relation.
-import { createRequire } from 'node:module';
-import { resolve } from 'node:path';
-import { pathToFileURL } from 'node:url';
+// removal, and a many-to-many relation. It is JavaScript, because a child process uses it too.
+import { NestFactory } from '@nestjs/core';
+import { Locked, LockModule, memory } from 'nestjs-locked';
+import { mikroOrmTransactions } from 'nestjs-locked/fencing';
 import { importFrom } from '../open-client.mjs';
 
 /**
@@ -12,7 +12,7 @@ import { importFrom } from '../open-client.mjs';
  * @typedef {FolderRow & { origin?: Folder | null, files: Collection<File>, tags: Collection<Tag> }} Folder
  * @typedef {{ id: number, size?: number, folder: Folder }} File
  * @typedef {{ id: number, folders: Collection<Folder> }} Tag
- * @typedef {{ url: string, version: number, build: string }} Options `build` is the folder of the package under test.
+ * @typedef {{ url: string, folder: string }} Options `folder` is where `importFrom()` finds MikroORM.
  * @typedef {() => Promise<unknown>} Work
  * @typedef {(work: Work, subscribers?: EventSubscriber[]) => Promise<void>} Run
  */
@@ -55,19 +55,8 @@ function defineEntities(EntitySchema) {
   return { Folder, File, Tag };
 }
 
-/**
- * @param {string} build
- * @param {import('@mikro-orm/postgresql').EntityManager} em
- */
-async function startApplication(build, em) {
-  const importBuilt = (/** @type {string} */ path) => import(pathToFileURL(resolve(build, path)).href);
-  /** @type {typeof import('nestjs-locked')} */
-  const { Locked, LockModule, memory } = await importBuilt('dist/lib/index.js');
-  /** @type {typeof import('nestjs-locked/fencing')} */
-  const { mikroOrmTransactions } = await importBuilt('dist/lib/fencing/index.js');
-  /** @type {typeof import('@nestjs/core')} */
-  const { NestFactory } = await importBuilt(createRequire(resolve(build, 'package.json')).resolve('@nestjs/core'));
-
+/** @param {import('@mikro-orm/postgresql').EntityManager} em */
+async function startApplication(em) {
   class Service {
     async run(/** @type {Work} */ work) {
       await work();
@@ -85,14 +74,14 @@ async function startApplication(build, em) {
 }
 
 /** @param {Options} options */
-export async function openLibrary({ url, version, build }) {
+export async function openLibrary({ url, folder }) {
   /** @type {typeof import('@mikro-orm/postgresql')} */
-  const { EntitySchema, MikroORM } = await importFrom(version === 7 ? 'clients' : '', '@mikro-orm/postgresql');
+  const { EntitySchema, MikroORM } = await importFrom(folder, '@mikro-orm/postgresql');
   const entities = defineEntities(EntitySchema);
   const orm = await MikroORM.init({ clientUrl: url, entities: Object.values(entities) });
   const { em } = orm;
   await em.execute(`DROP TABLE IF EXISTS ${TABLES.join()}; ${await orm.schema.getCreateSchemaSQL()}`);
-  const { app, service } = await startApplication(build, em);
+  const { app, service } = await startApplication(em);
 
   /** @param {EventSubscriber[]} subscribers */
   function subscribe(subscribers) {

@@ -1,9 +1,9 @@
-import { installForChild, useBank } from '../../../../support/fencing/bank.fixture.js';
+import { useBank } from '../../../../support/fencing/bank.fixture.js';
+import { FOLDERS, MAJOR_VERSIONS } from '../../../../support/fencing/mikro-orm/versions.fixture.js';
 import { runNode } from '../../../../support/processes/run-node.js';
-import { IS_FULL_RUN } from '../../../../support/rounds.js';
 
+// The count needs its own process, because it resets V8's coverage, which Jest may be collecting too.
 const SCRIPT = 'test/integration/fencing/clients/mikro-orm/flush-work.child.mjs';
-const BUILD = process.env['DIFFERENTIAL_BUILD'] ?? '.';
 const PROGRAMS = ['reads rows', 'creates entities of two types in turns'];
 const SIZES = [200, 2_000];
 
@@ -15,14 +15,13 @@ interface Work {
 
 const bank = useBank('postgres');
 
-describe.each(IS_FULL_RUN ? [6, 7] : [6])('with MikroORM %i, the work that a joined method adds', (version) => {
+describe.each(MAJOR_VERSIONS)('with MikroORM %s, the work that a joined method adds', (version) => {
   let results: Record<string, [few: Work, many: Work]>;
 
   beforeAll(async () => {
-    const program = version === 7 ? await installForChild('clients') : process.execPath;
     await bank.query('DELETE FROM nestjs_locked_fences');
-    const options = { url: bank.adminUrl, version, build: BUILD, programs: PROGRAMS, sizes: SIZES };
-    const { code, output } = await runNode(['--no-deprecation', SCRIPT, JSON.stringify(options)], { program });
+    const options = { url: bank.adminUrl, folder: FOLDERS[version], programs: PROGRAMS, sizes: SIZES };
+    const { code, output } = await runNode(['--no-deprecation', SCRIPT, JSON.stringify(options)]);
     if (code !== 0) throw new Error(output);
     results = JSON.parse(output) as typeof results;
   }, 600_000);

@@ -2,10 +2,14 @@ import type { EntityManager } from '@mikro-orm/core';
 import { fencedTransaction } from '../../../../../lib/fencing/index.js';
 import { ENGINES, useBank } from '../../../../support/fencing/bank.fixture.js';
 import { createLocker } from '../../../../support/fencing/leases.fixture.js';
+import { getClientName, MAJOR_VERSIONS } from '../../../../support/fencing/mikro-orm/versions.fixture.js';
 import { type OpenClient, openClient } from '../../../../support/fencing/open-client.mjs';
 
 const CANNOT_COMMIT = { code: 'LOCK_USAGE', message: expect.stringContaining('cannot commit') };
 const EMPTY = 'UPDATE accounts SET balance = 0';
+const MANAGERS = MAJOR_VERSIONS.map(getClientName).flatMap((name) =>
+  ['injected', 'current'].map((kind) => [kind, name] as const),
+);
 
 describe.each(ENGINES)('a callback that ends its fenced transaction on %s', (engine) => {
   const bank = useBank(engine);
@@ -23,11 +27,11 @@ describe.each(ENGINES)('a callback that ends its fenced transaction on %s', (eng
 
   afterEach(() => client.close());
 
-  describe.each(['injected', 'current'])('with the %s EntityManager of MikroORM', (kind) => {
+  describe.each(MANAGERS)('with the %s EntityManager of %s', (kind, name) => {
     const getManager = (tx: object) => (kind === 'injected' ? client.transactions.client : tx) as EntityManager;
 
     beforeEach(async () => {
-      client = await openClient('MikroORM', bank.url, 2);
+      client = await openClient(name, bank.url, 2);
     });
 
     it('is refused if it calls begin() and commit()', () =>
