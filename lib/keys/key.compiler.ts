@@ -16,7 +16,7 @@ export interface CompiledKey {
    * Builds the key for one call. The core validates the length and format of the complete key.
    *
    * @throws LockKeyError if a value is too long for a key, or is not a non-empty string, finite number, bigint,
-   * boolean, ObjectId or UUID
+   * boolean, Long, ObjectId or UUID
    * @throws LockUsageError if the invalid value cannot have come from a client, such as a class instance
    */
   resolve(args: readonly unknown[]): string;

@@ -4,7 +4,7 @@ import { KeyFormat } from './key-format.js';
 import { INVALID_KEY_CHARACTER } from './part.encoder.js';
 import { checkUuidCase, toKeyPart } from './part.validator.js';
 
-/** A value in a key: a non-empty string, a finite number, a bigint, a boolean, or a MongoDB ObjectId or UUID. */
+/** A value in a key: a non-empty string, a finite number, a bigint, a boolean, a Long, or a MongoDB ObjectId or UUID. */
 export type KeyValue =
   | string
   | number
@@ -17,6 +17,10 @@ export type KeyValue =
   | {
       /** Converts the Binary that a query returns for a UUID. */
       toUUID(): unknown;
+    }
+  | {
+      /** Identifies a Long, in which gRPC passes a 64-bit integer. */
+      getHighBits(): number;
     };
 
 const ADVICE = {

@@ -1,11 +1,13 @@
 import { LockKeyError, type LockUsageError } from '../contract/errors.js';
 import { createKeyLengthError, MAX_KEY_BYTES } from '../contract/key.js';
 import { formatBsonId } from './bson-id.js';
+import { formatLong, isSerializedLong } from './long.js';
 import { INVALID_KEY_CHARACTER } from './part.encoder.js';
 
 /** The smallest number with too many digits for a key. */
 const BIGINT_LIMIT = 10n ** BigInt(MAX_KEY_BYTES);
 const UUID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
+const SERIALIZED_LONG_ADVICE = 'It looks like a Long that was sent as JSON. Send `String(id)` instead.';
 
 export type UsageErrorFactory = (problem: string) => LockUsageError;
 
@@ -22,13 +24,13 @@ export function toKeyPart(
   advice: { readonly forArray: string; readonly forInstance: string },
   createUsageError: UsageErrorFactory,
 ): string {
-  const value = isCodeOnlyValue(input) ? (formatBsonId(Object(input) as object) ?? input) : input;
+  const value = isCodeOnlyValue(input) ? (formatId(Object(input) as object) ?? input) : input;
   const type = describeType(value);
   if (!['string', 'number', 'bigint', 'boolean'].includes(type)) {
     const problem = `must be a non-empty string, a finite number, a bigint or a boolean, but was ${type}.`;
-    throw isCodeOnlyValue(value)
-      ? createUsageError(`${problem} ${advice.forInstance}`)
-      : new LockKeyError(`Key part ${name} ${problem}${Array.isArray(value) ? ` ${advice.forArray}` : ''}`);
+    if (isCodeOnlyValue(value)) throw createUsageError(`${problem} ${advice.forInstance}`);
+    if (isSerializedLong(value)) throw new LockKeyError(`Key part ${name} ${problem} ${SERIALIZED_LONG_ADVICE}`);
+    throw new LockKeyError(`Key part ${name} ${problem}${Array.isArray(value) ? ` ${advice.forArray}` : ''}`);
   }
   // The length is checked first, because converting or escaping a huge value would block the event loop.
   if (typeof value === 'bigint' && (value >= BIGINT_LIMIT || value <= -BIGINT_LIMIT)) throw createKeyLengthError();
@@ -37,6 +39,11 @@ export function toKeyPart(
   if (INVALID_KEY_CHARACTER.test(part))
     throw new LockKeyError(`Key part ${name} must not contain a control character or an unpaired surrogate.`);
   return part;
+}
+
+/** Returns the text of an ObjectId, a UUID or a Long, or `undefined` for any other object. */
+export function formatId(instance: object): string | undefined {
+  return formatBsonId(instance) ?? formatLong(instance);
 }
 
 /** Returns a warning if `part` is a UUID that a database would also find by its lower-case form. */

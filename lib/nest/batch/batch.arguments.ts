@@ -1,5 +1,5 @@
 import { LockUsageError } from '../../core/contract/errors.js';
-import { formatBsonId } from '../../core/keys/bson-id.js';
+import { formatId } from '../../core/keys/part.validator.js';
 import { checkItem } from './batch.items.js';
 
 /**
@@ -16,11 +16,11 @@ export function describeArguments(name: string, key: string | readonly string[],
   for (const item of list) checkItem(name, item);
   const values = args.slice(0, -1).map((value, index) => {
     if (Object(value) !== value && typeof value !== 'symbol') return `${typeof value} ${String(value)}`;
-    const id = formatBsonId(value as object);
-    if (id !== undefined) return `bson ${id}`;
+    const id = formatId(value as object);
+    if (id !== undefined) return `object ${id}`;
     throw new LockUsageError(
       `Argument ${index + 1} of ${name} is an object or a symbol, which \`batch\` cannot compare with that of another call. ` +
-        'Pass another primitive value, an ObjectId or a UUID, or make it part of each item.',
+        'Pass another primitive value, a Long, an ObjectId or a UUID, or make it part of each item.',
     );
   });
   return JSON.stringify([key, ...values]);

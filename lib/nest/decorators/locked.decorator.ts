@@ -61,7 +61,7 @@ export function Locked(
  * Example: `@Locked('order:<id>', { wait: '2s' }) async update(id: string) { … }`
  *
  * The key is a template. `<id>` is the value of the parameter `id` (after pipes), `<dto.orderId>` is a property of the
- * parameter `dto`, and `<0>` is the first argument. Values must be non-empty strings, numbers, bigints, booleans,
+ * parameter `dto`, and `<0>` is the first argument. Values must be non-empty strings, numbers, bigints, booleans, Longs,
  * or MongoDB ObjectIds or UUIDs. Pass an array of templates to lock several keys, or a function to build the key from
  * the method's arguments with `formatKey`.
  *

@@ -86,11 +86,19 @@ type BatchVerdict<T, U> = T extends (...args: infer Given) => unknown
       ? [NonNullable<ResultOf<T>>] extends [readonly unknown[]]
         ? UnavailableVerdict<T, U>
         : Wrong<'With batch, the method must return an array with one result per item.'>
-      : Wrong<'With batch, the parameters before the list must be primitive values, ObjectIds or UUIDs.'>
+      : Wrong<'With batch, the parameters before the list must be primitive values, Longs, ObjectIds or UUIDs.'>
     : Wrong<'With batch, the last parameter must be an array of items.'>
   : never;
 
-type Comparable = string | number | bigint | boolean | null | undefined | { readonly _bsontype: string };
+type Comparable =
+  | string
+  | number
+  | bigint
+  | boolean
+  | null
+  | undefined
+  | { readonly _bsontype: string }
+  | { getHighBits(): number };
 
 /** `U` is the whole type `OnUnavailable` if the option is absent. */
 type UnavailableVerdict<T, U> = OnUnavailable extends U

@@ -1,4 +1,5 @@
 // Checked by `tsc --noEmit`: each line marked with @ts-expect-error must not compile, all others must.
+import type { Long } from '@grpc/proto-loader';
 import type { ObjectId, UUID } from 'mongodb';
 import { composeLocked, Locked, type LockedOptions } from 'nestjs-locked';
 
@@ -15,6 +16,11 @@ export abstract class Valid {
   @Locked('item:<id>', BATCH)
   ids(id: ObjectId, tenant: UUID | undefined, orders: { buyer: string }[]): Promise<readonly string[]> {
     return work(id, tenant, orders);
+  }
+
+  @Locked('item:<id>', BATCH)
+  long(id: Long, buyers: readonly string[]): Promise<boolean[]> {
+    return work(id, buyers);
   }
 
   @Locked('items', { ...BATCH, onBusy: (_busy, buyers: readonly string[]) => buyers.map(() => false) })
