@@ -18,6 +18,7 @@ interface MethodSignature {
  */
 export function describeUnknownPlaceholder(placeholder: Placeholder, signature: MethodSignature): string {
   const { name, path, text } = placeholder;
+  if (name === 'this') return describeThisPlaceholder(placeholder);
   const { parameters, lockKeyNames, mayBeWrapped } = signature;
   const workaround = `Mark the parameter with @LockKey('${name}'), or use its position, such as ${formatPlaceholder('0', path)}.`;
   if (parameters === undefined) {
@@ -46,6 +47,15 @@ export function describeUnknownPlaceholder(placeholder: Placeholder, signature: 
   else if (suggestion === undefined) hints.push('Use one of these names.', bundlerHint);
   else if (parameters.some(({ name: other = '' }) => removeSuffix(other) !== other)) hints.push(bundlerHint);
   return `${problem} ${hints.join(' ')}`;
+}
+
+function describeThisPlaceholder({ path, text }: Placeholder): string {
+  const accessors = path.map((segment) => (/^\d+$/.test(segment) ? `[${segment}]` : `.${segment}`));
+  const value = `this${accessors.join('') || '.id'}`;
+  return (
+    `has ${text}, but a placeholder can only read a parameter. To read the instance, use a key function that is not ` +
+    `an arrow function, such as: function (this: Service, id: string) { return formatKey\`order:\${${value}}:\${id}\`; }`
+  );
 }
 
 function describeParameters(parameters: readonly Parameter[], lockKeyNames: readonly string[]): string {

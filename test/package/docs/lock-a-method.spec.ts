@@ -2,6 +2,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { jest } from '@jest/globals';
 import type { INestApplicationContext, Type } from '@nestjs/common';
+import { ContextIdFactory } from '@nestjs/core';
 import { type LockModuleOptions, LockService, memory } from 'nestjs-locked';
 import { defer } from 'rxjs';
 import { DataSource, EntitySchema } from 'typeorm';
@@ -63,6 +64,31 @@ it.each([
   const reports = await start(code);
   expect(await Promise.all([reports.build(7), reports.build(7)])).toEqual([result, result]);
   expect(log.mock.calls.flat()).toEqual(['Start 7', 'End 7', 'Start 7', 'End 7']);
+});
+
+it('send() locks an invoice only for the tenant of its request', async () => {
+  type Invoices = Type<{ send(id: number): Promise<string> }>;
+  const [code = ''] = await readCodeBlocks(LOCK_A_METHOD, 'A key with the current tenant');
+  const { CurrentTenant, InvoicesService } = await importExample<{ CurrentTenant: Type; InvoicesService: Invoices }>({
+    'example.ts': `
+      import { Inject, Injectable } from '@nestjs/common';
+      import { REQUEST } from '@nestjs/core';
+      import { formatKey, Locked } from 'nestjs-locked';
+      @Injectable()
+      export class CurrentTenant {
+        constructor(@Inject(REQUEST) request) { this.id = request.tenant; }
+      }
+      ${code}`,
+  });
+  app = await boot({ providers: [CurrentTenant, InvoicesService] }, { backend: memory(), strict: true, wait: 0 });
+  const sendAs = (tenant: string) => async () => {
+    const contextId = ContextIdFactory.create();
+    app.registerRequestByContextId({ tenant }, contextId);
+    return await (await app.resolve(InvoicesService, contextId)).send(7);
+  };
+  const sent = 'invoice 7 is sent';
+  expect(await callWhileHeldAndFree(app, 'invoice:acme:7', sendAs('acme'))).toEqual(['LOCK_BUSY', sent]);
+  expect(await callWhileHeldAndFree(app, 'invoice:acme:7', sendAs('globex'))).toEqual([sent, sent]);
 });
 
 it('pay() charges once for five concurrent calls, also after a failed check and a failed charge', async () => {

@@ -76,6 +76,21 @@ describe('the error for a placeholder that matches no parameter', () => {
     );
   });
 
+  it.each(['id', '', 'e, t', '{ id }'])('points from <this.tenant.id> to a key function for (%s)', (parameters) => {
+    expect(getMessage('<this.tenant.id>', parameters)).toBe(
+      'Key template "<this.tenant.id>" of Seats.book has <this.tenant.id>, but a placeholder can only read a parameter. ' +
+        'To read the instance, use a key function that is not an arrow function, such as: ' +
+        'function (this: Service, id: string) { return formatKey`order:${this.tenant.id}:${id}`; }',
+    );
+  });
+
+  it.each([
+    ['<this>', '${this.id}'],
+    ['<this.tenants.0>', '${this.tenants[0]}'],
+  ])('for %s suggests a key function with %s', (template, value) => {
+    expect(getMessage(template, 'id')).toContain(value);
+  });
+
   it('reports a method without parameters', () => {
     expect(getMessage('<seat>', '')).toMatch(/has no parameters\. Add the parameter, or remove the placeholder\.$/);
   });

@@ -16,3 +16,7 @@ export class SnippetBase {
 }
 
 export const uploadToCatalog = (_item: Item): Promise<void> => Promise.resolve();
+
+export class CurrentTenant {
+  readonly id = 'acme';
+}
