@@ -12,6 +12,7 @@ export * from './core/index.js';
 export { getLocksToken, InjectLocks } from './nest/decorators/inject-locks.decorator.js';
 export { LockExceptionFilter } from './nest/errors/lock-exception.filter.js';
 export { type HttpLockError, lockErrorToHttp } from './nest/errors/lock-error-to-http.js';
+export { RemoteLockErrorFilter } from './nest/errors/remote-lock-error.filter.js';
 export { afterCommit } from './nest/invocation/after-commit.js';
 export { LockInterceptor } from './nest/invocation/lock.interceptor.js';
 export { Leader, type LeaderOptions } from './nest/decorators/leader.decorator.js';

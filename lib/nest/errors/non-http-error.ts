@@ -1,5 +1,5 @@
-import type { Type } from '@nestjs/common';
 import type { LockError } from '../../core/contract/errors.js';
+import { createPseudoClass } from './pseudo-class.js';
 
 /** Lock errors that are tagged for a transport other than HTTP, and whether global filters run for their handler. */
 const taggedErrors = new WeakMap<object, { readonly hasGlobalFilters: boolean }>();
@@ -14,10 +14,6 @@ export const NonHttpLockError = createPseudoClass((error) => taggedErrors.has(er
 
 /** Matches a NonHttpLockError that no global filter will see. */
 export const LocalNonHttpLockError = createPseudoClass((error) => taggedErrors.get(error)?.hasGlobalFilters === false);
-
-function createPseudoClass(hasInstance: (error: object) => boolean): Type<LockError> {
-  return { [Symbol.hasInstance]: hasInstance } as unknown as Type<LockError>;
-}
 
 /**
  * Returns a tagged copy of the error. The original stays untagged, because an HTTP request may be failing with the same

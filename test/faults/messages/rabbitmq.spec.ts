@@ -2,6 +2,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { jest } from '@jest/globals';
 import { ClientProxyFactory, Transport } from '@nestjs/microservices';
 import { firstValueFrom } from 'rxjs';
+import { startFailingWorker } from '../../support/gateway/failures.js';
+import { getLocalResponses, getResponses, PLATFORMS } from '../../support/gateway/gateway.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { IS_FULL_RUN } from '../../support/rounds.js';
 import { allProcessed, type ConsumerConfig, orders, TEST_TIMEOUT_MS } from './fleet.js';
@@ -231,4 +233,11 @@ describe('RabbitMQ with auto-ack', () => {
       expect(await finish()).toEqual({ ...allProcessed(40), ...EMPTY });
     },
   );
+});
+
+describe('RemoteLockErrorFilter with a RabbitMQ worker', () => {
+  it.each(PLATFORMS)('gives each lock error its local response on %s', async (platform) => {
+    await using worker = await startFailingWorker({ rabbitMq: rabbit.transportOptions() });
+    expect(await getResponses(worker.ship, { platform })).toEqual(await getLocalResponses());
+  });
 });

@@ -5,9 +5,9 @@ import type { AddressInfo, Server } from 'node:net';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { jest } from '@jest/globals';
-import { Controller, type DynamicModule, Module, Param, Post, type Provider, type Type } from '@nestjs/common';
+import { Controller, type DynamicModule, type INestApplication, Module, Param, Post, type Type } from '@nestjs/common';
 import { ConfigModule } from '@nestjs/config';
-import { APP_FILTER, NestFactory } from '@nestjs/core';
+import { NestFactory } from '@nestjs/core';
 import {
   type ClientProxy,
   ClientProxyFactory,
@@ -27,7 +27,10 @@ const PAGE = 'docs/guides/environments.md';
 const [application = ''] = await readCodeBlocks(PAGE, 'Environments and microservices');
 const [billing = ''] = await readCodeBlocks(PAGE, 'Namespaces');
 const [controller = ''] = await readCodeBlocks(PAGE, 'Lock a message handler');
-const [requestHandler = '', filter = ''] = await readCodeBlocks(PAGE, 'Pass lock errors through a gateway');
+const [requestHandler = '', gatewayModule = '', globalFilter = ''] = await readCodeBlocks(
+  PAGE,
+  'Pass lock errors through a gateway',
+);
 const [method = ''] = await readCodeBlocks(PAGE, 'Values from `.env` in a decorator');
 const shipping = replacePassage(billing, 'billing-', 'shipping-');
 
@@ -174,6 +177,11 @@ describe('namespaces', () => {
 });
 
 describe('a gateway', () => {
+  interface GatewayExample {
+    readonly GatewayModule?: Type;
+    readonly prepare?: (app: INestApplication) => void;
+  }
+
   let workerClient: ClientProxy;
 
   async function startWorker(): Promise<LockService> {
@@ -198,27 +206,35 @@ describe('a gateway', () => {
   }
 
   /** Returns a function that asks the gateway to cancel an order. */
-  async function startGateway(providers: Provider[]) {
-    @Module({ controllers: [GatewayController], providers })
-    class GatewayModule {}
+  async function startGateway({ GatewayModule, prepare }: GatewayExample = {}) {
+    @Module({ controllers: [GatewayController], imports: GatewayModule ? [GatewayModule] : [] })
+    class AppModule {}
 
-    const app = await NestFactory.create(GatewayModule, QUIET);
+    const app = await NestFactory.create(AppModule, QUIET);
     apps.push(app);
+    prepare?.(app);
     await app.listen(0, '127.0.0.1');
     return async (id: string) => await fetch(`${await app.getUrl()}/orders/${id}/cancellation`, { method: 'POST' });
   }
 
   it("answers a worker's LOCK_BUSY with 500 without the filter", async () => {
     const worker = await startWorker();
-    const cancel = await startGateway([]);
+    const cancel = await startGateway();
     await holdOrder(worker.on('shared'));
     expect((await cancel('7')).status).toBe(500);
   });
 
-  it('answers it with 409 with the filter, which leaves other outcomes alone', async () => {
-    const { WorkerErrorFilter } = await importCode<{ WorkerErrorFilter: Type }>(filter);
+  const main = `
+    import { HttpAdapterHost } from '@nestjs/core';
+    import { RemoteLockErrorFilter } from 'nestjs-locked';
+    export function prepare(app) { ${globalFilter} }`;
+
+  it.each([
+    ['APP_FILTER', gatewayModule],
+    ['useGlobalFilters()', main],
+  ])('answers it with 409 with the filter, which leaves other outcomes alone: %s', async (_name, code) => {
     const worker = await startWorker();
-    const cancel = await startGateway([{ provide: APP_FILTER, useClass: WorkerErrorFilter }]);
+    const cancel = await startGateway(await importCode<GatewayExample>(code));
     await holdOrder(worker.on('shared'));
 
     const busy = await cancel('07');
