@@ -25,6 +25,7 @@ export type {
   LockModuleExtras,
   LockModuleOptions,
   LockOptionsFactory,
+  LockPreset,
   ShutdownOptions,
   StoreOptions,
 } from './nest/service/lock.options.js';

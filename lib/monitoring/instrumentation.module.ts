@@ -52,7 +52,7 @@ function* findDeclaredLabels(discovery: DiscoveryService, lockers: readonly Lock
     for (const { rule } of getLockedMethods(prototype)) {
       // LockModule reports an unknown backend name.
       const locker = lockers.find(({ name }) => name === rule.backendName);
-      if (locker) yield toLockLabels(locker.name, { label: rule.getSettings(locker).label, role: rule.job && 'job' });
+      if (locker) yield toLockLabels(locker.name, { label: rule.label, role: rule.job && 'job' });
     }
     for (const { backendName, options } of getLeaderDefinitions(prototype))
       yield toLockLabels(backendName, { label: options.label ?? '', role: 'leader' });

@@ -40,6 +40,8 @@ export type OnceLockedOptions = JobOptions &
     readonly once: 'tick';
     /** Name of the backend to use, if LockModule has several `backends`. */
     readonly backend?: string | undefined;
+    /** Name of an entry in the `presets` of LockModule. A job ignores its `wait`. */
+    readonly preset?: string | undefined;
   };
 
 /**

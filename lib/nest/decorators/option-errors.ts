@@ -3,8 +3,8 @@ import { withOwnOptions } from '../../core/contract/option-checks.js';
 
 /** The options that each decorator handles itself. The core validates the others. */
 const OWN_OPTIONS = {
-  '@Locked': ['backend', 'transaction', 'batch', 'once', 'catchUp'],
-  '@UseLock': ['backend'],
+  '@Locked': ['backend', 'transaction', 'batch', 'once', 'catchUp', 'preset'],
+  '@UseLock': ['backend', 'preset'],
   '@Leader': ['backend', 'disabled'],
 };
 

@@ -55,7 +55,8 @@ function takeAction(rule: JobRule): JobAction | undefined {
 }
 
 /** Returns the job of a method. It follows the method's mounted `CronJob`, or else the decorator's arguments. */
-export function getMethodJob(locker: Locker, key: string, { options }: JobRule, timer: DeclaredTimer): Job {
+export function getMethodJob(locker: Locker, key: string, rule: JobRule, timer: DeclaredTimer): Job {
+  const options = rule.getOptions(locker);
   const entry = getJobTable(locker).get(getFullKey(locker, key, options));
   const cronJob = entry?.kind === 'method' ? entry.cronJobs.get(timer.options) : undefined;
   return locker.job(key, cronJob ? getCronJobSchedule(cronJob) : getDeclaredSchedule(timer), options);

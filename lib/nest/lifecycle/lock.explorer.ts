@@ -22,6 +22,7 @@ import {
 import { checkBatchMethod, checkBatchSettings } from '../batch/batch.options.js';
 import { checkCaches } from './cache.check.js';
 import { separateEventHandlers } from './event-dispatchers.js';
+import { checkPreset } from './preset.check.js';
 import { StartupWarnings } from './startup.warnings.js';
 import { addFallbackErrorHandling } from '../invocation/error-handling.js';
 import { returnsPromise } from '../results/declared-result.js';
@@ -58,7 +59,8 @@ export class LockExplorer implements OnModuleInit {
     // If several LockModules have different default Lockers, the right one for an instance is ambiguous, so nothing is
     // bound.
     const services = wrappers.filter(({ token }) => token === LockService);
-    const isUnambiguous = new Set(services.map(({ instance }) => getDefaultLocker(instance))).size === 1;
+    const defaultLockers = services.map(({ instance }) => getDefaultLocker(instance));
+    const isUnambiguous = new Set(defaultLockers).size === 1;
     const graphqlOptions: unknown = wrappers.find(({ token }) => token === GRAPHQL_OPTIONS)?.instance;
     const warnings = new StartupWarnings();
     this.transactions.discover(wrappers.map(({ instance }): unknown => instance));
@@ -70,6 +72,7 @@ export class LockExplorer implements OnModuleInit {
         if (isUnambiguous) this.#bind(target, member);
         const locks = getBoundLockService(target);
         const locker = getLocker(locks, member.rule.backendName, member.name);
+        checkPreset(member, prototype as object, locks === undefined ? defaultLockers : [locker], warnings);
         if (locker) {
           checkMode(member, locker);
           warnings.checkMinHold(member, locker);

@@ -25,6 +25,7 @@ export class StartupWarnings {
   readonly #withLongMinHold = new Set<string>();
   readonly #withObservableArgument = new Set<string>();
   readonly #withEarlyReply = new Set<string>();
+  readonly #withPresetWait = new Set<string>();
 
   /** Only a warning, because a test may mock LockService as long as it calls no locked method. */
   addReplacedService({ name }: LockedMember, locks: unknown): void {
@@ -34,6 +35,10 @@ export class StartupWarnings {
 
   addUnlockedOverride(name: string): void {
     this.#unlockedOverrides.add(name);
+  }
+
+  addPresetWait(name: string, preset: string): void {
+    this.#withPresetWait.add(`${name} (preset '${preset}')`);
   }
 
   /** Records a scheduled method whose `minHold` would still hold the lock when the next run starts. */
@@ -84,6 +89,11 @@ export class StartupWarnings {
       'These handlers have @Res() and `transaction`, so they can report a success before COMMIT has succeeded:',
       'Return the result, with @Res({ passthrough: true }) for headers, or move @Locked to a service and reply after the call.',
       'module-reply-before-commit',
+    );
+    logMethods(
+      this.#withPresetWait,
+      'These event handlers take `wait` from a preset, so they can drop an event whose lock stays busy for that long:',
+      'Use a preset without `wait`. If the limit is intended, set `wait` on the decorator.',
     );
   }
 }

@@ -19,7 +19,7 @@ type Callback = (held: Lease | LeaseSet) => unknown;
 
 /** One call of a locked handler. */
 export interface HandlerCall extends HandlerSource {
-  /** Whether the decorator sets `wait` or `onBusy`. */
+  /** Whether the decorator sets `wait` or `onBusy`, or takes `wait` from its preset. */
   readonly limitsWait: boolean;
   resolveKeys(): string | readonly string[];
   /** Runs the handler. */

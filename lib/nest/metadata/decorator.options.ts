@@ -25,6 +25,8 @@ export interface DecoratorOptions<B = OnBusy, P = never>
   readonly onBusy?: B | undefined;
   /** Name of the backend to use, if LockModule has several `backends`. */
   readonly backend?: string | undefined;
+  /** Name of an entry in the `presets` of LockModule. It supplies the times that this decorator does not set. */
+  readonly preset?: string | undefined;
 }
 
 /** Only for `@Locked`. With `@UseLock`, transactions are left to the handler's interceptors. */

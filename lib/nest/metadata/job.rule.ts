@@ -3,23 +3,28 @@
 import { parseDuration } from '../../core/contract/duration.js';
 import { LockKeyError, LockOptionsError } from '../../core/contract/errors.js';
 import type { JobOptions } from '../../core/contract/options.js';
+import type { Locker } from '../../core/locker.js';
 import { prepareJob } from '../../core/recipes/recipe-options.js';
+import type { PresetRule } from './preset.rule.js';
 
 export type KeyResolver = (self: unknown, args: readonly unknown[]) => string | readonly string[];
 
 /** The options of a method with `once: 'tick'`. */
 export interface JobRule {
-  readonly options: JobOptions;
+  /** The options that are the same on every Locker. */
+  readonly options: Pick<JobOptions, 'namespace'>;
   readonly catchUpMs: number;
+  /** Returns all options, including the times of the preset. */
+  getOptions(locker: Locker): JobOptions;
   /** @throws LockKeyError if a key function does not return one valid key */
   getKey(instance: unknown): string;
 }
 
 export function parseJobOptions(
   resolveKeys: KeyResolver,
-  once: unknown,
-  catchUp: unknown,
+  { once, catchUp }: { readonly once: unknown; readonly catchUp: unknown },
   options: JobOptions,
+  preset: PresetRule | undefined,
 ): JobRule | undefined {
   if (once === undefined) {
     if (catchUp === undefined) return undefined;
@@ -32,5 +37,15 @@ export function parseJobOptions(
     if (typeof key === 'string') return key;
     throw new LockKeyError(`The key function of the job ${String(options.label)} returned an array. Return one key.`);
   };
-  return { getKey, options, catchUpMs: catchUp === undefined ? 0 : parseDuration('catchUp', catchUp) };
+  const optionsByLocker = new WeakMap<Locker, JobOptions>();
+  const getOptions = (locker: Locker): JobOptions => {
+    const known = optionsByLocker.get(locker);
+    if (known) return known;
+    const merged = { ...options, ...preset?.getTimes(locker) };
+    // A job waits for its lock indefinitely.
+    delete merged.wait;
+    optionsByLocker.set(locker, merged);
+    return merged;
+  };
+  return { getKey, getOptions, options, catchUpMs: catchUp === undefined ? 0 : parseDuration('catchUp', catchUp) };
 }

@@ -13,6 +13,7 @@ import type { BatchOption, DecoratorOptions, OnBusy, TickOptions, TransactionOpt
 import { DEFAULT_BACKEND } from './default-backend.js';
 import { type JobRule, type KeyResolver, parseJobOptions } from './job.rule.js';
 import { parseBatchOption, parsePermits, parseTransactionOption } from './option.parsers.js';
+import { PresetRule } from './preset.rule.js';
 
 /** The values that differ between calls. */
 interface CallDetails {
@@ -23,21 +24,27 @@ interface CallDetails {
   readonly self?: unknown;
 }
 
-interface CallDescription {
-  readonly locker: Locker;
+/** What a rule means on one Locker. */
+interface ResolvedRule {
   readonly settings: Settings;
   readonly limitsWait: boolean;
+}
+
+interface CallDescription extends ResolvedRule {
+  readonly locker: Locker;
   readonly resolveKeys: () => string | readonly string[];
 }
 
 export type LeaseOrSet = Lease | LeaseSet;
 
 /**
- * The options of a lock decorator. They are validated when the class is defined, and merged with the defaults once per
- * Locker.
+ * The options of a lock decorator. They are validated when the class is defined, and merged with the preset and the
+ * defaults once per Locker.
  */
 export class LockRule {
   readonly backendName: string;
+  readonly label: string;
+  readonly preset: PresetRule | undefined;
   /** Name of the data source for the method's transaction, or `undefined` if the method has none. */
   readonly dataSource: string | undefined;
   /** The largest number of items in a run, if waiting calls share runs. */
@@ -51,7 +58,7 @@ export class LockRule {
   readonly #onUnavailable: ((this: unknown, ...args: unknown[]) => unknown) | undefined;
   readonly #onBusy: ((this: unknown, busy: Taken, ...args: unknown[]) => unknown) | undefined;
   readonly #getPermits: ((this: unknown, ...args: unknown[]) => unknown) | undefined;
-  readonly #settings = new WeakMap<Locker, Settings>();
+  readonly #resolved = new WeakMap<Locker, ResolvedRule>();
 
   /** @throws LockOptionsError if an option is unknown or invalid */
   constructor(
@@ -60,6 +67,7 @@ export class LockRule {
     method: string,
     {
       backend = DEFAULT_BACKEND,
+      preset,
       onBusy,
       onUnavailable,
       transaction = false,
@@ -76,6 +84,8 @@ export class LockRule {
     resolveKeys: KeyResolver = () => label,
   ) {
     this.backendName = backend;
+    this.label = options.label ?? label;
+    this.preset = preset === undefined ? undefined : new PresetRule(preset, method, options);
     this.dataSource = parseTransactionOption(transaction);
     this.batch = batch === undefined ? undefined : parseBatchOption(batch, decorator, this.dataSource, once);
     this.#onBusy = typeof onBusy === 'function' ? (onBusy as (busy: Taken, ...args: unknown[]) => unknown) : undefined;
@@ -86,7 +96,7 @@ export class LockRule {
       ...options,
       // For a function, any valid limit selects the shared mode. Each call replaces the limit.
       permits: typeof permits === 'function' ? 1 : permits,
-      label: options.label ?? label,
+      label: this.label,
       method: options.method ?? method,
       onBusy: typeof onBusy === 'function' ? 'throw' : onBusy,
       onUnavailable: typeof onUnavailable === 'function' ? 'throw' : onUnavailable,
@@ -99,14 +109,15 @@ export class LockRule {
         'transaction',
         "requires an exclusive lock, because the fencing check cannot order concurrent holders. Remove `mode: 'shared'` or `permits`.",
       );
-    this.job = parseJobOptions(resolveKeys, once, catchUp, {
+    const jobOptions = {
       ...options,
       ...(onBusy === undefined ? {} : { onBusy }),
       ...(onUnavailable === undefined ? {} : { onUnavailable }),
       ...(permits === undefined ? {} : { permits }),
       label: this.#options.label,
       method: this.#options.method,
-    });
+    };
+    this.job = parseJobOptions(resolveKeys, { once, catchUp }, jobOptions, this.preset);
   }
 
   /** The name of an option that is `'skip'`, if there is one. */
@@ -131,7 +142,7 @@ export class LockRule {
 
   /** Returns what a message handler needs to acquire the lock itself, instead of calling {@link run}. */
   describeCall(locker: Locker, call: CallDetails, resolveKeys: CallDescription['resolveKeys']): CallDescription {
-    const limitsWait = this.#options.wait !== undefined || this.#options.onBusy !== undefined;
+    const { settings, limitsWait } = this.#resolve(locker);
     try {
       return { locker, settings: this.getCallSettings(locker, call), limitsWait, resolveKeys };
     } catch (error) {
@@ -139,7 +150,7 @@ export class LockRule {
       const fail = (): never => {
         throw error;
       };
-      return { locker, settings: this.getSettings(locker), limitsWait, resolveKeys: fail };
+      return { locker, settings, limitsWait, resolveKeys: fail };
     }
   }
 
@@ -150,11 +161,13 @@ export class LockRule {
     return storeKeys.every((key) => (findJoinableLease(locker, key) ?? findInheritedLease(locker, key)) !== undefined);
   }
 
-  /** Returns the decorator's options merged over the Locker's defaults. */
+  /**
+   * Returns the decorator's options merged over its preset and the Locker's defaults.
+   *
+   * @throws LockOptionsError if the preset is unknown, or the merged options contradict each other
+   */
   getSettings(locker: Locker): Settings {
-    let settings = this.#settings.get(locker);
-    if (!settings) this.#settings.set(locker, (settings = locker.prepare(this.#options)));
-    return settings;
+    return this.#resolve(locker).settings;
   }
 
   /** Like {@link getSettings}, with the signal and the functions of one call. */
@@ -167,5 +180,15 @@ export class LockRule {
     const onUnavailable = this.#onUnavailable;
     if (onUnavailable) settings = { ...settings, onUnavailable: (error) => onUnavailable.call(self, error, ...args) };
     return signal ? { ...settings, signal } : settings;
+  }
+
+  #resolve(locker: Locker): ResolvedRule {
+    const known = this.#resolved.get(locker);
+    if (known) return known;
+    const options = { ...this.#options, ...this.preset?.getTimes(locker) };
+    const limitsWait = options.wait !== undefined || options.onBusy !== undefined;
+    const resolved = { settings: locker.prepare(options), limitsWait };
+    this.#resolved.set(locker, resolved);
+    return resolved;
   }
 }

@@ -25,6 +25,12 @@ export interface StoreOptions extends ConfiguredLockOptions, ReportingOptions {
   readonly operationTimeout?: ConfiguredDuration | undefined;
 }
 
+/**
+ * An entry of `presets`: times that act as if they were written on each decorator that names it. The decorator's own
+ * options win. An explicit `undefined` fails the startup, because it usually comes from a missing variable.
+ */
+export type LockPreset = Pick<ConfiguredLockOptions, 'wait' | 'lease' | 'minHold' | 'maxHold' | 'warnAfter'>;
+
 /** Timeouts for a graceful shutdown. */
 export interface ShutdownOptions {
   /** The longest wait for a lock once shutdown has begun and the server is still handling requests. Default: 1 s. */
@@ -39,6 +45,8 @@ export interface LockModuleOptions extends ConfiguredLockOptions, ReportingOptio
   readonly backend?: BackendSource | undefined;
   /** Several backends by name, instead of `backend`. One must be named `default`. */
   readonly backends?: Readonly<Record<string, BackendSource | StoreOptions>> | undefined;
+  /** Times by name, for the `preset` option of `@Locked` and `@UseLock`. They apply on every backend of the module. */
+  readonly presets?: Readonly<Record<string, LockPreset>> | undefined;
   /** Limits on the locks that this process holds or waits for, per backend. */
   readonly quota?: Partial<Quota> | undefined;
   /**

@@ -29,6 +29,7 @@ export const MODULE_OPTIONS = [
   'transactions',
   'mysqlIdleTimeout',
   'joinRepositories',
+  'presets',
 ];
 /** Options of a Locker that the module sets itself. */
 const INTERNAL_OPTIONS = ['name', 'logger', 'clock'];
@@ -50,6 +51,17 @@ interface Entry extends BackendConfig {
  */
 export class LockerRegistry {
   readonly #entries: Entry[] = [];
+  #inUse: readonly Locker[] = [];
+
+  /** Records that the application has started with the Lockers that are open now. */
+  async markStarted(): Promise<void> {
+    this.#inUse = await this.all();
+  }
+
+  /** Whether the running application depends on this Locker. */
+  isInUse(locker: Locker): boolean {
+    return this.#inUse.includes(locker);
+  }
 
   /** Returns the Lockers that opened successfully. */
   async all(): Promise<Locker[]> {

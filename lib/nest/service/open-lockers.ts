@@ -5,6 +5,8 @@ import type { ConfiguredLockOptions } from '../../core/contract/options.js';
 import type { Locker } from '../../core/locker.js';
 import { BACKEND_FACTORY_ADVICE } from '../../core/locker-options.js';
 import { DEFAULT_BACKEND } from '../metadata/default-backend.js';
+import { parsePresets } from '../metadata/preset.parser.js';
+import { addPresets } from '../metadata/preset.table.js';
 import type { Lockers } from './lock.service.js';
 import type { BackendSource, LockModuleOptions, StoreOptions } from './lock.options.js';
 import { checkBackend } from './backend.check.js';
@@ -28,6 +30,7 @@ export async function openLockers(
   names: readonly string[],
   registry = new LockerRegistry(),
 ): Promise<Lockers> {
+  const presets = parsePresets(options.presets);
   const lockers = new Map<string, Locker>();
   try {
     for (const [name, config] of getBackendConfigs(options, names)) {
@@ -39,10 +42,13 @@ export async function openLockers(
       lockers.set(name, await registry.open({ name, source: config.backend, options: lockOptions }, openBackend));
     }
     await Promise.all([...lockers.values()].map((locker) => checkBackend(locker, () => locker.ping())));
+    addPresets([...lockers.values()], presets);
     return lockers;
   } catch (error) {
     // Startup has failed, so no shutdown hook will close these Lockers. Their connections would keep the process alive.
-    await Promise.allSettled([...lockers.values()].map((locker) => locker.close({ drain: 0 })));
+    // A lazily loaded module fails alone, and may share Lockers with the running application.
+    const unused = [...lockers.values()].filter((locker) => !registry.isInUse(locker));
+    await Promise.allSettled(unused.map((locker) => locker.close({ drain: 0 })));
     throw error;
   }
 }
@@ -62,6 +68,7 @@ function getBackendConfigs(
   for (const [name, config] of Object.entries(backends ?? { [DEFAULT_BACKEND]: backend })) {
     if (config !== undefined) configs.set(name, isStoreOptions(config) ? config : { backend: config });
   }
+  for (const [name, config] of configs) assertNoPresets(name, config);
   const missing = names.find((name) => !configs.has(name));
   if (missing !== undefined) {
     throw new LockOptionsError(
@@ -77,6 +84,14 @@ function getBackendConfigs(
     );
   }
   return configs;
+}
+
+function assertNoPresets(name: string, { presets }: LockModuleOptions): void {
+  if (presets === undefined) return;
+  throw new LockOptionsError(
+    `backends.${name}.presets`,
+    'is not allowed. Move `presets` next to `backends`, where it applies to every backend.',
+  );
 }
 
 function isStoreOptions(config: BackendSource | StoreOptions): config is StoreOptions {

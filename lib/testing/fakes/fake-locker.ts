@@ -5,13 +5,14 @@ import type { LeaseSet } from '../../core/lease/lease-set.js';
 import { Locker } from '../../core/locker.js';
 import type { CallOptions, Settings, Taken } from '../../core/contract/options.js';
 import { handleRefusal } from '../../core/call/call-outcome.js';
+import { ignorePresets } from '../../nest/metadata/preset.table.js';
 import { FakeBackend, type FakeKeys } from './fake-backend.js';
 
 type Keys = string | readonly string[];
 
 /**
- * The real `Locker` with two changes: callers never wait for a key that the test marked as busy, and the test can make
- * leases get lost.
+ * The real `Locker` with three changes: callers never wait for a key that the test marked as busy, the test can make
+ * leases get lost, and presets are ignored.
  */
 export class FakeLocker extends Locker {
   constructor(
@@ -20,6 +21,7 @@ export class FakeLocker extends Locker {
     readonly fake = new FakeBackend(keys),
   ) {
     super(fake, { name });
+    ignorePresets(this);
   }
 
   override run(keys: Keys, settings: Settings, callback: (held: Lease | LeaseSet) => unknown): Promise<unknown> {
