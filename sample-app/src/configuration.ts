@@ -40,7 +40,7 @@ function parseInteger(name: string, text: string, min: number, max: number): num
 }
 
 function loadStorage() {
-  const { NODE_ENV, DATABASE_URL, LOCK_URL } = process.env;
+  const { NODE_ENV, DATABASE_URL, LOCK_URL, LOCK_NAMESPACE = 'shop' } = process.env;
   // With the default, each machine would sell its own stock.
   if (NODE_ENV === 'production' && !DATABASE_URL) throw new Error('DATABASE_URL must be set in production.');
 
@@ -59,7 +59,7 @@ function loadStorage() {
   if (file && file === getSqliteFile(locks))
     throw new Error('LOCK_URL and DATABASE_URL must be different SQLite files.');
 
-  return { DATABASE_URL: database, LOCK_URL: withCreateTable(locks) };
+  return { DATABASE_URL: database, LOCK_URL: withCreateTable(locks), LOCK_NAMESPACE };
 }
 
 /** Returns the absolute path in a `sqlite:` URL, or `undefined` for any other URL. */

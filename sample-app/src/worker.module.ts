@@ -16,7 +16,7 @@ import { ProbeController } from './probe.controller.js';
       inject: [ConfigService],
       useFactory: (config: ConfigService) => ({
         backend: config.getOrThrow<string>('LOCK_URL'),
-        namespace: 'shop',
+        namespace: config.getOrThrow<string>('LOCK_NAMESPACE'),
         // Injected repositories use the transaction of the locked method that calls them.
         joinRepositories: true,
         // An unsafe write or server setting is an error instead of a warning.

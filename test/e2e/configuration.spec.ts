@@ -15,6 +15,13 @@ describe("the sample's configuration", () => {
     expect(load({})).toMatchObject({ ROLE: 'all', HOST: '127.0.0.1', PORT: 3000, WORKERS: [], PAYMENT_MS: 300 });
   });
 
+  it.each([
+    [{}, 'shop'],
+    [{ LOCK_NAMESPACE: 'shop-staging' }, 'shop-staging'],
+  ])('with %j has the namespace %s', (env, namespace) => {
+    expect(load(env).LOCK_NAMESPACE).toBe(namespace);
+  });
+
   it('gives a gateway its workers, and no database', () => {
     const WORKERS = 'worker-1.shop:4000, 127.0.0.1:4001,[::1]:4002';
 
