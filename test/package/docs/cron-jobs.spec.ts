@@ -1,11 +1,12 @@
 // Runs the right and the wrong examples of the guide to cron jobs, in several applications on one Redis server.
 import { jest } from '@jest/globals';
 import type { INestApplicationContext, Type } from '@nestjs/common';
+import { ConfigModule } from '@nestjs/config';
 import { NestFactory } from '@nestjs/core';
 import { SchedulerRegistry } from '@nestjs/schedule';
 import { allowWarnings } from '../../support/allow-warnings.js';
 import { readCodeBlocks } from '../../support/manual.js';
-import { until } from '../../support/nest/application.js';
+import { boot, until } from '../../support/nest/application.js';
 import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { importCode, replacePassage } from './import-example.js';
 
@@ -58,6 +59,17 @@ it('runs each tick on one of two instances', async () => {
   await start(everySecond);
   log.mockClear();
   await until(() => new Set(getLines()).size >= 3);
+  expect(getLines()).toEqual([...new Set(getLines())]);
+});
+
+it('runs each tick of a schedule from configuration on one of two instances', async () => {
+  const [code = ''] = await readCodeBlocks(PAGE, 'Take the schedule from configuration');
+  const { CleanupJob } = await importCode<{ CleanupJob: Type }>(code);
+  const imports = [ConfigModule.forRoot({ load: [() => ({ CLEANUP_CRON: '* * * * * *' })] })];
+  apps.push(await boot({ imports, providers: [CleanupJob] }, { backend: redis.url }));
+  apps.push(await boot({ imports, providers: [CleanupJob] }, { backend: redis.url }));
+  log.mockClear();
+  await until(() => new Set(getLines()).size >= 2);
   expect(getLines()).toEqual([...new Set(getLines())]);
 });
 

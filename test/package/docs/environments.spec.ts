@@ -31,7 +31,6 @@ const [requestHandler = '', gatewayModule = '', globalFilter = ''] = await readC
   PAGE,
   'Pass lock errors through a gateway',
 );
-const [method = ''] = await readCodeBlocks(PAGE, 'Values from `.env` in a decorator');
 const shipping = replacePassage(billing, 'billing-', 'shipping-');
 
 const QUIET = { logger: false, abortOnError: false } as const;
@@ -250,22 +249,25 @@ describe('a gateway', () => {
   });
 });
 
+const [withPresets = '', method = ''] = await readCodeBlocks(PAGE, "Set a method's times from configuration");
+
 describe('a value from .env in a decorator', () => {
   /** Calls the method in a new process. Its work takes 300 ms unless its signal aborts, and .env allows it 50 ms. */
-  async function runInProcess(code: string, nodeOptions: string[]): Promise<string> {
+  async function runInProcess(code: string, variable = 'REPORT_MAX_HOLD=50ms'): Promise<string> {
     const source = `
       import { setTimeout } from 'node:timers/promises';
       import { Module } from '@nestjs/common';
-      import { ConfigModule } from '@nestjs/config';
+      import { ConfigModule, ConfigService } from '@nestjs/config';
       import { NestFactory } from '@nestjs/core';
       import { currentLease, Locked, LockModule } from 'nestjs-locked';
 
       const readAll = (signal) => setTimeout(300, 'finished', { signal });
       class Reports { ${code} }
-      @Module({ imports: [ConfigModule.forRoot(), LockModule.forRoot({ backend: 'memory:' })], providers: [Reports] })
+      const lockModule = ${withPresets}
+      @Module({ imports: [ConfigModule.forRoot({ isGlobal: true }), lockModule], providers: [Reports] })
       class AppModule {}
 
-      const app = await NestFactory.createApplicationContext(AppModule, { logger: false });
+      const app = await NestFactory.createApplicationContext(AppModule, { logger: false, abortOnError: false });
       console.log(await app.get(Reports).build('7').catch((error) => 'lost: ' + (error.cause ?? error).reason));
       await app.close();`;
     const compilerOptions = {
@@ -276,9 +278,10 @@ describe('a value from .env in a decorator', () => {
     await mkdir('.tmp', { recursive: true });
     const cwd = await mkdtemp(resolve('.tmp/dotenv-'));
     try {
-      await writeFile(join(cwd, '.env'), 'MAX_HOLD_MS=50\n');
+      await writeFile(join(cwd, '.env'), `APP_ENV=test\n${variable}\n`);
       await writeFile(join(cwd, 'main.js'), ts.transpileModule(source, { compilerOptions }).outputText);
-      const { stdout } = await promisify(execFile)(process.execPath, [...nodeOptions, 'main.js'], { cwd });
+      const env = { ...process.env, LOCK_URL: 'memory:' };
+      const { stdout } = await promisify(execFile)(process.execPath, ['main.js'], { cwd, env });
       return stdout.trim();
     } finally {
       await rm(cwd, { recursive: true });
@@ -286,14 +289,15 @@ describe('a value from .env in a decorator', () => {
   }
 
   it('leaves maxHold unset if only ConfigModule reads the file', async () => {
-    expect(await runInProcess(replacePassage(method, 'Number(process', '(process'), [])).toBe('finished');
+    const fromEnvironment = replacePassage(method, "preset: 'report'", "maxHold: process.env['REPORT_MAX_HOLD']");
+    expect(await runInProcess(fromEnvironment)).toBe('finished');
   });
 
-  it('fails the startup instead if it is converted', async () => {
-    await expect(runInProcess(method, [])).rejects.toThrow('Option `maxHold`');
+  it('sets maxHold through a preset', async () => {
+    expect(await runInProcess(method)).toBe('lost: maxHold');
   });
 
-  it('sets maxHold with --env-file', async () => {
-    expect(await runInProcess(method, ['--env-file=.env'])).toBe('lost: maxHold');
+  it('fails the startup if the value of the preset has no unit', async () => {
+    await expect(runInProcess(method, 'REPORT_MAX_HOLD=50')).rejects.toThrow('Option `presets.report.maxHold`');
   });
 });

@@ -1,5 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
+import { readCodeBlocks } from '../../support/manual.js';
 import { findDeadLinks } from '../../support/package/links.js';
 
 const pageNames = [
@@ -83,6 +84,12 @@ describe('the API reference', () => {
   });
 });
 
+it("the sample's README starts with a method of stock.service.ts", async () => {
+  const [method] = await readCodeBlocks('sample-app/README.md', 'Sample application');
+  const service = await readFile('sample-app/src/stock/stock.service.ts', 'utf8');
+  expect(service.replace(/^ {2}/gm, '')).toContain(method);
+});
+
 describe('README.md', () => {
   const readme = texts.get('README.md') ?? '';
 
@@ -90,6 +97,10 @@ describe('README.md', () => {
     expect(readme.split('\n').slice(0, 35).join('\n')).toMatch(
       /@Locked\(.*forRoot\(.*redis:.*\(docs\/README\.md\).*^npm install .*^npm start .*^npm test /ms,
     );
+  });
+
+  it("has separate blocks for the commands in the user's project and in a clone", () => {
+    expect(readme).toMatch(/^# In your project:[^`]*^npm install [^`]*```\s+```sh\n# In a clone[^`]*^npm start /m);
   });
 
   it('links to every feature', () => {

@@ -37,6 +37,7 @@ async function readOptions(heading: string): Promise<Options[]> {
 const [forRedlock = {}] = await readOptions('From redlock');
 const [forRedlockQuorum = {}, forRedlockMutex = {}] = await readOptions('Several Redis servers');
 const [forMutex = {}] = await readOptions('From redis-semaphore');
+const [forMurlock = {}] = await readOptions('From murlock');
 const [forSetNx = {}] = await readOptions('From a hand-written SET NX');
 const [setNxExample = ''] = await readCodeBlocks(PAGE, 'From a hand-written SET NX');
 const [, releaseScript = ''] = /RELEASE = `([^`]*)`/.exec(setNxExample) ?? [];
@@ -71,6 +72,8 @@ const MIGRATIONS = [
   { from: 'redlock', oldLock: withRedlock, serverCount: 1, options: forRedlock },
   { from: 'Mutex', oldLock: withMutex, serverCount: 1, options: forMutex },
   { from: 'SET NX', oldLock: withSetNx, serverCount: 1, options: forSetNx },
+  // murlock is not installed. Its scripts run SET NX PX, and delete the key only for its owner.
+  { from: 'an imitation of murlock', oldLock: withSetNx, serverCount: 1, options: forMurlock },
   { from: 'redlock on three servers', oldLock: withRedlock, serverCount: 3, options: forRedlockQuorum },
   { from: 'RedlockMutex', oldLock: withRedlockMutex, serverCount: 3, options: forRedlockMutex },
 ];

@@ -119,9 +119,9 @@ describe('a preset applies', () => {
   it('to an event, which would otherwise wait without a limit', async () => {
     @Controller()
     class Consumer {
-      @EventPattern<string>('paid')
+      @EventPattern('paid')
       @Locked('order', { preset: 'checkout' })
-      async onPaid(): Promise<void> {}
+      async onPaid(_id: unknown): Promise<void> {}
     }
     const app = await start({ presets: { checkout: { wait: 20 } } }, { controllers: [Consumer] });
     const host = '127.0.0.1';

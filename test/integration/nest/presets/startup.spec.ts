@@ -81,21 +81,21 @@ describe("a preset's minHold", () => {
 describe('event handlers', () => {
   @Controller()
   class Consumer {
-    @EventPattern<string>('paid')
+    @EventPattern('paid')
     @Locked('order', { preset: 'checkout' })
-    async onPaid(): Promise<void> {}
+    async onPaid(_id: unknown): Promise<void> {}
 
-    @EventPattern<string>('sent')
+    @EventPattern('sent')
     @UseLock(() => 'order', { preset: 'checkout' })
-    async onSent(): Promise<void> {}
+    async onSent(_id: unknown): Promise<void> {}
 
     @OnEvent('local')
     @Locked('order', { preset: 'checkout' })
     async onLocal(): Promise<void> {}
 
-    @EventPattern<string>('viewed')
+    @EventPattern('viewed')
     @Locked('order', { preset: 'checkout', wait: 0 })
-    async withOwnWait(): Promise<void> {}
+    async withOwnWait(_id: unknown): Promise<void> {}
 
     @MessagePattern('cancel')
     @Locked('order', { preset: 'checkout' })

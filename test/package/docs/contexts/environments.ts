@@ -1,4 +1,5 @@
 import { Test } from '@nestjs/testing';
+import { LockModule } from 'nestjs-locked';
 
 export * from './busy-lost-unavailable.js';
 export { ConfigService } from '@nestjs/config';
@@ -6,4 +7,5 @@ export { HttpAdapterHost } from '@nestjs/core';
 
 export const app = (await Test.createTestingModule({}).compile()).createNestApplication();
 
-process.env['MAX_HOLD_MS'] = '30000';
+/** The imports of the test module in which a snippet's methods run. */
+export const imports = [LockModule.forRoot({ backend: 'memory:', presets: { report: { maxHold: '30s' } } })];

@@ -1,0 +1,16 @@
+// Runs the method of "Migrating". redis-migration.slow.spec.ts runs the configurations of that page.
+import type { Type } from '@nestjs/common';
+import { bindLocks, provideFakeLocks } from 'nestjs-locked/testing';
+import { readCodeBlocks } from '../../support/manual.js';
+import { importCode } from './import-example.js';
+
+it("builds murlock's key from the class, the method and the unescaped value", async () => {
+  const [, method = ''] = await readCodeBlocks('docs/recipes/migrating.md', 'From murlock');
+  const { OrdersService } = await importCode<{ OrdersService: Type<{ update(id: string): Promise<void> }> }>(`
+    import { Locked } from 'nestjs-locked';
+    const updateTotal = async () => {};
+    export class OrdersService { ${method} }`);
+  const fake = provideFakeLocks();
+  await bindLocks(new OrdersService(), fake).update('eu:7');
+  expect(fake.keys).toEqual(['OrdersService:update:eu:7']);
+});
