@@ -21,7 +21,7 @@ it('a process that is frozen between requests for longer than the lease gets new
       await sleep(1.5 * LEASE_MS);
     }
     // Requests 2 and 4 start a reload, and requests 3 and 5 find that it was interrupted.
-    expect(new Set(versions).size).toBeGreaterThanOrEqual(2);
+    expect(new Set(versions).size).toBeGreaterThanOrEqual(3);
   } finally {
     await child.stop();
     await server.stop();

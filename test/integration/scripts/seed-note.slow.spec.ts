@@ -4,7 +4,12 @@ const TIMEOUT_MS = 120_000;
 
 /** By default, this is a full run with a random seed. */
 async function run(env: NodeJS.ProcessEnv) {
-  const { code, output } = await runFixture('seed-note/failing', { LOCKED_ALL_ROUNDS: '1', LOCKED_SEED: '', ...env });
+  const { code, output } = await runFixture('seed-note/failing', {
+    LOCKED_ALL_ROUNDS: '1',
+    LOCKED_SEED: '',
+    LOCKED_WITH: '',
+    ...env,
+  });
   const usedSeed = /Used the seed (\d+)/.exec(output)?.[1];
   const printed = /To repeat this run of the spec, set ([\w= ]+)/.exec(output)?.[1];
   return { code, usedSeed, printed };
@@ -23,8 +28,13 @@ describe('the seed of a spec', () => {
   it(
     'is the one that LOCKED_SEED sets',
     async () => {
-      const result = await run({ FAILING_STEP: 'test', LOCKED_ALL_ROUNDS: '', LOCKED_SEED: '7' });
-      expect(result).toEqual({ code: 1, usedSeed: '7', printed: 'LOCKED_SEED=7' });
+      const result = await run({
+        FAILING_STEP: 'test',
+        LOCKED_ALL_ROUNDS: '',
+        LOCKED_SEED: '7',
+        LOCKED_WITH: 'postgres',
+      });
+      expect(result).toEqual({ code: 1, usedSeed: '7', printed: 'LOCKED_WITH=postgres LOCKED_SEED=7' });
     },
     TIMEOUT_MS,
   );

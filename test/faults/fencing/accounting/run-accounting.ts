@@ -29,10 +29,9 @@ export interface Run {
 }
 
 /** Runs a script of this folder, and returns its report if that has no problems. */
-export async function runChild<Report>(script: string, settings: object, execPath: string): Promise<Report> {
+export async function runChild<Report>(script: string, settings: object): Promise<Report> {
   const path = `test/faults/fencing/accounting/${script}`;
   const child = new Child<Report & { readonly problems: readonly string[] }>(path, [JSON.stringify(settings)], {
-    execPath,
     execArgv: ['--no-warnings'],
     silent: true,
   });
@@ -42,10 +41,9 @@ export async function runChild<Report>(script: string, settings: object, execPat
   return report;
 }
 
-/** @param execPath The Node executable. */
-export async function expectRulesToHold(run: Run, execPath = process.execPath) {
+export async function expectRulesToHold(run: Run) {
   const settings = { ...run, count: CALLS };
-  const report = await runChild<{ succeeded: number; failed: number }>('accounting.child.mjs', settings, execPath);
+  const report = await runChild<{ succeeded: number; failed: number }>('accounting.child.mjs', settings);
   // The run must have both outcomes to prove anything.
   expect(report.succeeded).toBeGreaterThan(CALLS / 2);
   expect(report.failed).toBeGreaterThan(CALLS / 20);

@@ -18,16 +18,11 @@ export interface Configuration {
   readonly lacksSavepoints?: boolean;
 }
 
-/** @param execPath The Node executable. */
-export async function expectNoDifferences(
-  run: Configuration & { url: string; adminUrl?: string },
-  execPath = process.execPath,
-): Promise<void> {
+export async function expectNoDifferences(run: Configuration & { url: string; adminUrl?: string }): Promise<void> {
   const { DIFFERENTIAL_BUILD: build, DIFFERENTIAL_PROGRAM: program } = process.env;
   const seeds = Array.from({ length: SEED_COUNT }, (_, i) => SEED + i);
   const settings = JSON.stringify({ ...run, seeds, program });
   const child = new Child<Comparison[]>(`${FOLDER}/differential.child.mjs`, [settings], {
-    execPath,
     execArgv: ['--no-warnings', '--expose-gc', ...(build ? [`--import=${FOLDER}/other-build.entry.mjs`] : [])],
     silent: true,
   });

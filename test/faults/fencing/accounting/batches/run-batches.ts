@@ -56,14 +56,13 @@ function loseMarkedCommits(url: string, onLost: () => void): Toxic {
   };
 }
 
-/** @param execPath The Node executable. */
-export async function expectBatchRulesToHold(run: Run, execPath = process.execPath): Promise<void> {
+export async function expectBatchRulesToHold(run: Run): Promise<void> {
   const proxy = await TcpProxy.start(run.url, { imitatesDirect: true });
   let lostCount = 0;
   proxy.add(loseMarkedCommits(run.url, () => lostCount++));
   try {
     const settings = { ...run, url: proxy.url, loseMarker: LOSE_MARKER };
-    await runChild('batches/batches.child.mjs', settings, execPath);
+    await runChild('batches/batches.child.mjs', settings);
   } finally {
     await proxy.close();
   }
