@@ -76,7 +76,7 @@ process.on('message', async () => {
 // Not awaited: when an application starts, its timers also run during the catch-up.
 job.catchUp(60_000, work).catch(ignore);
 await locks.ping().catch(ignore);
-process.send('ready');
+if (process.connected) process.send('ready');
 for (let tick = Math.ceil(clock.wall() / period) * period; !isClosing; tick += period) {
   await pause(Math.max(0, tick - clock.wall()));
   if (isClosing) break;

@@ -5,6 +5,8 @@ import { startRedis } from '../../support/servers/redis-server.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 
 const LEASE_MS = 500;
+/** Also longer than the second for which no reload follows a failed one. */
+const FROZEN_MS = 1_500;
 
 it('a process that is frozen between requests for longer than the lease gets newer values', async () => {
   const server = await startRedis();
@@ -18,7 +20,7 @@ it('a process that is frozen between requests for longer than the lease gets new
       versions.push(await child.receive());
       // If SIGCONT arrived before the child has stopped itself, the child would never resume.
       await pollUntil('the child has stopped', () => Promise.resolve(isStopped(child.pid)));
-      await sleep(1.5 * LEASE_MS);
+      await sleep(FROZEN_MS);
     }
     // Requests 2 and 4 start a reload, and requests 3 and 5 find that it was interrupted.
     expect(new Set(versions).size).toBeGreaterThanOrEqual(3);
