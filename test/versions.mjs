@@ -8,7 +8,7 @@
  * @property {boolean} [isDefault] whether `npm test` has it
  * @property {string[]} [needs] what it adds to the `needs` of the projects that list it
  * @property {number} [node] the oldest version of Node on which Jest can load it
- * @property {Record<string, number>} [packages] major versions that replace those of package.json, in a temporary copy
+ * @property {Record<string, number>} [packages] major versions that replace or add to those of package.json, in a temporary copy
  * @property {string} [project] a project that tests it even if it is not selected
  * @property {string[]} [specs] the paths that `--only` runs, as regular expressions
  * @property {string} [tests] a regular expression for the names of its tests, if those specs also test other clients
@@ -52,6 +52,38 @@ export const VERSIONS = {
       '@nestjs/testing': 11,
       '@nestjs/typeorm': 11,
       '@nestjs/websockets': 11,
+      nats: 2,
+    },
+  },
+  'nestjs-10': {
+    title: 'NestJS 10',
+    group: 'nestjs',
+    specs: NESTJS_SPECS,
+    packages: {
+      '@apollo/server': 4,
+      '@nestjs/apollo': 12,
+      '@nestjs/bullmq': 10,
+      '@nestjs/common': 10,
+      '@nestjs/config': 3,
+      '@nestjs/core': 10,
+      '@nestjs/cqrs': 10,
+      '@nestjs/event-emitter': 2,
+      '@nestjs/graphql': 12,
+      '@nestjs/microservices': 10,
+      '@nestjs/platform-express': 10,
+      '@nestjs/platform-fastify': 10,
+      '@nestjs/platform-socket.io': 10,
+      '@nestjs/platform-ws': 10,
+      '@nestjs/schedule': 4,
+      '@nestjs/testing': 10,
+      '@nestjs/websockets': 10,
+      nats: 2,
+      // It supports NestJS 10, and the health indicator needs it.
+      '@nestjs/terminus': 11,
+      // These support NestJS 10. Their previous versions need an older cache-manager, Mongoose and TypeORM.
+      '@nestjs/cache-manager': 3,
+      '@nestjs/mongoose': 11,
+      '@nestjs/typeorm': 11,
     },
   },
 

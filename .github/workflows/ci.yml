@@ -58,6 +58,7 @@ jobs:
       matrix:
         arguments:
           - --only nestjs-11
+          - --only nestjs-10
           - --only mikro-orm-7 --with postgres,mariadb,mysql
           - --only mikro-orm-7.1 --with postgres
           - --slow --with prisma-7,prisma-6,other-drivers,better-sqlite3,postgres,mariadb,mysql

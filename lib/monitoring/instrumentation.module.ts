@@ -3,9 +3,11 @@ import { DiscoveryModule, DiscoveryService, ModulesContainer } from '@nestjs/cor
 import type { Locker } from '../core/locker.js';
 import { getLeaderDefinitions } from '../nest/decorators/leader.decorator.js';
 import { getLockedMethods } from '../nest/metadata/lock.metadata.js';
-import { ApplicationLocks, ApplicationLocksModule } from '../nest/lifecycle/application-locks.module.js';
+import { ApplicationLocks } from '../nest/lifecycle/application-locks.js';
+import { ApplicationLocksModule } from '../nest/lifecycle/application-locks.module.js';
 import { discoverInstances } from '../nest/lifecycle/instances.js';
 import { FARTHEST, setModuleDistance } from '../nest/lifecycle/module-order.js';
+import { NESTJS, preventModuleMerging } from '../nest/lifecycle/nestjs-version.js';
 import type { LockInstrumentation } from './attachment.js';
 import { type LockLabels, toLockLabels } from './labels.js';
 
@@ -28,7 +30,9 @@ class ApplicationInstrumentation implements OnModuleInit, OnApplicationShutdown 
   }
 
   onApplicationShutdown(): void {
-    this.instrumentation?.close();
+    const close = (): void => this.instrumentation?.close();
+    if (NESTJS.shutsDownInReverse) close();
+    else this.application.shutdown.afterClosing(close);
   }
 }
 
@@ -42,7 +46,7 @@ export function createInstrumentationModule(module: Type, instrument: Instrument
   return {
     module,
     imports: [DiscoveryModule, ApplicationLocksModule],
-    providers: [{ provide: ApplicationInstrumentation, useFactory, inject }],
+    providers: [{ provide: ApplicationInstrumentation, useFactory, inject }, ...preventModuleMerging()],
   };
 }
 

@@ -1,6 +1,6 @@
 import { ScriptError } from './script.mjs';
 
-/** No spec loads the CLI, and one version of `@nestjs/observe` supports both versions of NestJS. */
+/** No spec loads the CLI, and `@nestjs/observe` has no separate version for an older NestJS. */
 const UNCHANGED = ['@nestjs/cli', '@nestjs/observe'];
 
 /**
@@ -16,6 +16,6 @@ export function listDowngrades({ devDependencies }, majors) {
   if (unknown.length > 0) {
     throw new ScriptError(`Add the version of ${unknown.join(', ')} to test/versions.mjs.`);
   }
-  const downgrades = names.map((name) => ({ name, argument: `${name}@${majors[name]}` }));
+  const downgrades = Object.entries(majors).map(([name, major]) => ({ name, argument: `${name}@${major}` }));
   return [...downgrades, { name: 'cron', follows: '@nestjs/schedule' }];
 }

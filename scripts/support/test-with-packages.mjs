@@ -29,7 +29,7 @@ async function replacePackages(folder, replacements) {
   }
   const after = readJson(folder, 'package-lock.json').packages;
   for (const { name } of replacements) {
-    const [locked, installed] = [before, after].map((packages) => packages[`node_modules/${name}`].version);
+    const [locked, installed] = [before, after].map((packages) => packages[`node_modules/${name}`]?.version ?? 'none');
     console.log(`  ${name} ${locked === installed ? installed : `${locked} → ${installed}`}`);
   }
 }

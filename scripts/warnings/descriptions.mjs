@@ -225,8 +225,8 @@ export const DESCRIPTIONS = {
     'Ten calls of a method with `batch` are waiting for one key while their callers hold other locks, so [each runs alone](batch.md#which-calls-share-a-run). Call the method before or after the other lock.',
   ],
   'module-nestjs-version': [
-    'NestJS 10 and older are not supported',
-    'At shutdown, a database connection can close while a locked method still runs, so its transaction rolls back. Upgrade to NestJS 11 or 12.',
+    'NestJS 9 and older are not supported',
+    'Their shutdown is untested, so a database connection may close while a locked method still runs. Upgrade to NestJS 10 or newer.',
   ],
   'mongodb-no-ttl-index': [
     'The MongoDB collection … has no TTL index',

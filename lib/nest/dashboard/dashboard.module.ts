@@ -2,6 +2,7 @@ import { type DynamicModule, Inject, Logger, Module, type NestModule } from '@ne
 import { ApplicationConfig, HttpAdapterHost, ModuleRef } from '@nestjs/core';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { assertKnownOptions } from '../../core/contract/option-checks.js';
+import { preventModuleMerging } from '../lifecycle/nestjs-version.js';
 import { addPageRoute, createDashboardController } from './dashboard.controller.js';
 import {
   type LockDashboardAsyncOptions,
@@ -62,6 +63,7 @@ export class LockDashboardModule implements NestModule {
       imports,
       controllers: [controller],
       providers: [
+        ...preventModuleMerging(),
         { provide: SETTINGS_TOKEN, inject, useFactory },
         {
           provide: DashboardService,

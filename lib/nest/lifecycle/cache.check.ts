@@ -1,6 +1,6 @@
 import type { DiscoveryService } from '@nestjs/core';
 import { warnIfClearDeletesLocks } from '../../core/recipes/refresh/cache-clear.check.js';
-import { ApplicationLocks } from './application-locks.module.js';
+import { ApplicationLocks } from './application-locks.js';
 import { getProbe } from '../../core/locker-probe.js';
 
 /** The injection token of the cache from `@nestjs/cache-manager`. */

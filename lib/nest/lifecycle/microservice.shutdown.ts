@@ -1,7 +1,7 @@
 import { Injectable, type OnModuleDestroy } from '@nestjs/common';
 import { HttpAdapterHost, ModulesContainer } from '@nestjs/core';
 import { addInterceptor } from '../../core/util/intercept.js';
-import { ApplicationLocks } from './application-locks.module.js';
+import { ApplicationLocks } from './application-locks.js';
 import { onRpcServer } from './rpc-servers.js';
 
 /**

@@ -1,15 +1,15 @@
 /*
- * The steps of an application's shutdown, in order. NestJS calls each hook on BackgroundTasksModule first and on
- * ApplicationLocksModule last (see `module-order.ts`), whatever the order of the application's imports.
+ * The steps of an application's shutdown, in order. NestJS calls each hook on FirstShutdownHooks first and on
+ * LastShutdownHooks last (see `shutdown.hooks.ts`), whatever the order of the application's imports.
  *
- * | step               | hook                      | module                 | waits for at most                     |
+ * | step               | hook                      | called by              | waits for at most                     |
  * | ------------------ | ------------------------- | ---------------------- | ------------------------------------- |
- * | stopJobsAndLeaders | onModuleDestroy           | BackgroundTasksModule  |                                       |
+ * | stopJobsAndLeaders | onModuleDestroy           | FirstShutdownHooks     |                                       |
  * | limitWaits         | beforeApplicationShutdown | each LockModule        |                                       |
- * | finishEvents       | onApplicationShutdown     | BackgroundTasksModule  | a `shutdown.drain` of its own         |
- * | finishRunningCalls | onApplicationShutdown     | BackgroundTasksModule  | `shutdown.drain`, from the budget     |
+ * | finishEvents       | onApplicationShutdown     | FirstShutdownHooks     | a `shutdown.drain` of its own         |
+ * | finishRunningCalls | onApplicationShutdown     | FirstShutdownHooks     | `shutdown.drain`, from the budget     |
  * | beginClosing       | onApplicationShutdown     | each LockModule        | the rest, with borrowed connections   |
- * | finishClosing      | onApplicationShutdown     | ApplicationLocksModule | the rest, with connections of its own |
+ * | finishClosing      | onApplicationShutdown     | LastShutdownHooks      | the rest, with connections of its own |
  *
  * NestJS closes the servers and transports between `limitWaits` and `finishEvents`. To close, a Locker waits for its
  * holders, its unanswered requests, the releases of claims, and its background work.
@@ -34,6 +34,7 @@ export class ShutdownSequence {
   readonly #budgets = new Map<Locker, ShutdownBudget>();
   /** For each Locker that stays open while other modules shut down: the timer that closes it if they take too long. */
   readonly #closeTimers = new Map<Locker, NodeJS.Timeout>();
+  readonly #afterClosing: (() => void)[] = [];
   #unsubscribeCqrs: (() => Promise<void>) | undefined;
 
   constructor(private readonly discovery: DiscoveryService) {}
@@ -106,6 +107,13 @@ export class ShutdownSequence {
     // Closing drops the events that were late for the backlog, for example because of a slow guard.
     await setImmediate();
     this.#flushMessageLogs();
+    for (const callback of this.#afterClosing.splice(0)) callback();
+  }
+
+  /** Calls `callback` at the end of {@link finishClosing}, or at once if the application has no Locker. */
+  afterClosing(callback: () => void): void {
+    if (this.#budgets.size === 0) callback();
+    else this.#afterClosing.push(callback);
   }
 
   #forEachLocker<T>(step: (locker: Locker, budget: ShutdownBudget) => Promise<T>): Promise<T[]> {

@@ -1,7 +1,7 @@
 // A `@Locked` handler whose Observable does the work and acks the message.
 import { jest } from '@jest/globals';
 import { type ClientProxy, ClientProxyFactory, Transport } from '@nestjs/microservices';
-import { IS_NESTJS_11 } from '../../support/nestjs-version.js';
+import { IS_BEFORE_NESTJS_12 } from '../../support/nestjs-version.js';
 import { allProcessed, type ConsumerConfig, OBSERVABLE_FORMS, type Order, orders, TEST_TIMEOUT_MS } from './fleet.js';
 import { useRabbitMq } from './rabbitmq.fixture.js';
 import { DECLINED, Requests } from './requests.js';
@@ -91,9 +91,9 @@ describe.each(OBSERVABLE_FORMS)('RabbitMQ and the Observable of a handler: %s', 
       expect(await fleet.locks.tryAcquire('order:busy')).toBeUndefined();
       fleet.resume();
       // NestJS 11 has no `gracefulShutdown`. It closes the channel at once, which returns the message to its queue.
-      const outcome = IS_NESTJS_11 ? { ...allProcessed(0), ...EMPTY, queued: 1 } : { ...allProcessed(1), ...EMPTY };
+      const outcome = IS_BEFORE_NESTJS_12 ? { ...allProcessed(0), ...EMPTY, queued: 1 } : { ...allProcessed(1), ...EMPTY };
       expect(await finished).toEqual(outcome);
-      await expectReplies(IS_NESTJS_11 ? {} : { 0: 0 });
+      await expectReplies(IS_BEFORE_NESTJS_12 ? {} : { 0: 0 });
     });
   });
 

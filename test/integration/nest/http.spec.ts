@@ -39,7 +39,7 @@ import type { Lockers } from '../../../lib/nest/service/lock.service.js';
 import { LOCKERS } from '../../../lib/nest/service/open-lockers.js';
 import { Gate } from '../../support/gate.js';
 import { nextRefusal } from '../../support/nest/refusal.js';
-import { IS_NESTJS_11 } from '../../support/nestjs-version.js';
+import { IS_BEFORE_NESTJS_12 } from '../../support/nestjs-version.js';
 
 const getOrderKey = (context: { switchToHttp(): { getRequest<T>(): T } }): string =>
   `order:${context.switchToHttp().getRequest<{ params: { id: string } }>().params.id}`;
@@ -307,7 +307,7 @@ describe('locks over HTTP', () => {
     await get('/retry/5').expect(200, 'order:5');
   });
 
-  if (IS_NESTJS_11) {
+  if (IS_BEFORE_NESTJS_12) {
     it.each(['rows', 'locked-rows'])(
       'releases the lock of a generator, which NestJS 11 never reads: %s',
       async (path) => {
@@ -375,7 +375,7 @@ describe('locks over HTTP', () => {
     const [body] = (await once(response, 'data')) as [Buffer];
     expect(String(body)).toBe('part');
     // NestJS 12 aborts the response, so that the client does not mistake it for a complete one. NestJS 11 ends it.
-    if (IS_NESTJS_11) expect(await text(response)).toBe('');
+    if (IS_BEFORE_NESTJS_12) expect(await text(response)).toBe('');
     else await expect(text(response)).rejects.toThrow('aborted');
     expect(log.mock.calls).toEqual([[expect.objectContaining({ code: 'LOCK_LOST' })]]);
     log.mockRestore();

@@ -4,7 +4,7 @@ import { NestApplicationContext, NestFactory } from '@nestjs/core';
 import { type MicroserviceOptions, Server } from '@nestjs/microservices';
 import { LockModule, LockService, memory } from 'nestjs-locked';
 import { getResultOrCode } from '../../support/nest/application.js';
-import { IS_NESTJS_11 } from '../../support/nestjs-version.js';
+import { IS_BEFORE_NESTJS_12 } from '../../support/nestjs-version.js';
 
 /** An imitation of a transport whose `close()` waits for its running handlers, as that of Kafka does. */
 class GracefulTransport extends Server {
@@ -72,7 +72,7 @@ describe('shutdown.wait and the transport of a microservice', () => {
     const { app, strategy, locks } = await startStandalone();
     const lease = await locks.acquire('busy');
     // A signal closes the transport after the first hooks. These methods take the steps of its listener.
-    const closed = IS_NESTJS_11
+    const closed = IS_BEFORE_NESTJS_12
       ? NestApplicationContext.prototype.close.call(app)
       : (app as unknown as { shutdown(): Promise<void> }).shutdown();
     const result = await locks.using('running', async () => {

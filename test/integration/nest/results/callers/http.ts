@@ -4,7 +4,7 @@ import { type AbstractHttpAdapter, NestFactory } from '@nestjs/core';
 import { ExpressAdapter } from '@nestjs/platform-express';
 import request from 'supertest';
 import { loadFastify } from '../../../../support/jest/load-fastify.js';
-import { IS_NESTJS_11 } from '../../../../support/nestjs-version.js';
+import { IS_BEFORE_NESTJS_12 } from '../../../../support/nestjs-version.js';
 import { type Result, type ResultKind, usesResponse } from '../results.js';
 import { APPLICATION_OPTIONS, createModule } from './application.js';
 import { type Caller, COMMON_KINDS } from './caller.js';
@@ -19,7 +19,7 @@ const HTTP_KINDS: readonly ResultKind[] = [
   'pipe(res)',
 ];
 /** NestJS 11 serializes these as JSON. */
-const STREAMED_KINDS: readonly ResultKind[] = IS_NESTJS_11 ? [] : ['Node stream', 'web stream', 'async generator'];
+const STREAMED_KINDS: readonly ResultKind[] = IS_BEFORE_NESTJS_12 ? [] : ['Node stream', 'web stream', 'async generator'];
 
 const injectResponse: MethodDecorator = (target, property) => Res()(target, property, 0);
 

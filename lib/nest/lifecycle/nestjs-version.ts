@@ -1,0 +1,27 @@
+/*
+ * How the major versions of NestJS differ. They are recognised by their exports, because a bundled application has no
+ * package.json of NestJS.
+ */
+
+import { randomUUID } from 'node:crypto';
+import * as nest from '@nestjs/common';
+
+const IS_BEFORE_10 = !('Search' in nest);
+const IS_BEFORE_11 = !('IntrinsicException' in nest);
+
+export const NESTJS = {
+  isSupported: !IS_BEFORE_10,
+
+  /** NestJS 10 shuts modules down in their starting order, and gives global modules no special position. */
+  shutsDownInReverse: !IS_BEFORE_11,
+} as const;
+
+const MODULE_ID = Symbol('nestjs-locked:module-id');
+
+/**
+ * Returns the providers that keep a dynamic module apart from the others of its class. NestJS 10 merges those whose JSON
+ * is equal, even if they differ in private fields or closures.
+ */
+export function preventModuleMerging(): nest.Provider[] {
+  return IS_BEFORE_11 ? [{ provide: MODULE_ID, useValue: randomUUID() }] : [];
+}
