@@ -58,7 +58,7 @@ export const VERSIONS = {
   'nestjs-10': {
     title: 'NestJS 10',
     group: 'nestjs',
-    specs: NESTJS_SPECS,
+    specs: [...NESTJS_SPECS, 'test/integration/monitoring/', 'test/faults/messages/'],
     packages: {
       '@apollo/server': 4,
       '@nestjs/apollo': 12,

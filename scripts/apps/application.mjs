@@ -55,6 +55,10 @@ export class Application {
       this.#copyModule('with-bundle', 'transfers');
       this.#importModule("{ TransfersModule } from './transfers/transfers.module.js'", 'TransfersModule');
     }
+    if (this.#recipe.schedule) {
+      this.#copyModule('with-schedule', 'reports');
+      this.#importModule("{ ReportsModule } from './reports/reports.module.js'", 'ReportsModule');
+    }
     if (!this.#recipe.typeorm) return;
     this.#copyModule('with-typeorm', 'stock');
     this.#importModule("{ StockModule } from './stock/stock.module.js'", 'StockModule');
@@ -89,6 +93,10 @@ export class Application {
     if (this.#recipe.bundled) {
       paths.push('/transfers/alice/bob');
       expected.push('account:alice to account:bob');
+    }
+    if (this.#recipe.schedule) {
+      paths.push('/reports/next');
+      expected.push('the job ran');
     }
     const responses = await fetchResponses(this.#main, paths, this.#folder);
     if (String(responses.sort()) !== String(expected))

@@ -7,6 +7,7 @@
  * @property {Record<string, string>} [versions] package versions that override the starter's
  * @property {string[]} [packages] additional packages to install
  * @property {boolean} [typeorm] whether to add a database and a method with a fenced transaction
+ * @property {boolean} [schedule] whether to add a cron job that runs once per tick
  * @property {boolean} [redis] whether to use the Redis backend instead of SQLite
  * @property {boolean} [bundled] whether to bundle with esbuild into one file, which runs without `node_modules`, and
  * to add a method with a parameter that esbuild renames
@@ -22,6 +23,14 @@ export const APPLICATIONS = {
   'nest-12': { cli: 12 },
   'nest-11': { cli: 11 },
   'nest-11-pnpm': { cli: 11, manager: 'pnpm', versions: { typescript: '~5.7.3' } },
+  // This starter has Jest 29 and the module resolution `node10`.
+  'nest-10': {
+    cli: 10,
+    typeorm: true,
+    schedule: true,
+    versions: { typescript: '~5.1.6' },
+    packages: ['@nestjs/schedule@4', '@nestjs/typeorm@10', 'typeorm@0.3'],
+  },
   'typeorm-0.3': { cli: 11, typeorm: true, packages: ['@nestjs/typeorm@11', 'typeorm@0.3'] },
   'older-starter': { cli: 10, redis: true, versions: { ...withNestVersion('^11.0.0'), 'reflect-metadata': '^0.1.13' } },
   esbuild: { cli: 12, redis: true, bundled: true, packages: ['esbuild'] },

@@ -166,6 +166,7 @@ void waitForCommand('close')
 await app.listen();
 report('ready');
 if (config.transport === 'KAFKA') {
-  const [, consumer] = app.unwrap();
+  // NestJS 10 has no `unwrap()`.
+  const consumer = app.unwrap ? app.unwrap()[1] : app.server.consumer;
   const stopListening = consumer.on(consumer.events.FETCH, () => (stopListening(), report('fetched')));
 }

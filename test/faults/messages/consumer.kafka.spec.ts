@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { jest } from '@jest/globals';
+import { IS_NESTJS_10 } from '../../support/nestjs-version.js';
 import { allProcessed, type ConsumerConfig, orders, TEST_TIMEOUT_MS } from './fleet.js';
 import { SESSION_MS, useKafka } from './kafka.fixture.js';
 
@@ -76,8 +77,13 @@ describe('Kafka', () => {
       await fleet.locks.using('order:busy', async () => {
         await send(busy);
         await fleet.waitFor('received', 1);
-        fleet.running[0]!.send('close');
-        await fleet.waitFor('closed', 1);
+        if (IS_NESTJS_10) {
+          // There, only a signal limits the wait. `microservice-close.spec.ts` shows what app.close() does.
+          await fleet.stop('SIGTERM');
+        } else {
+          fleet.running[0]!.send('close');
+          await fleet.waitFor('closed', 1);
+        }
         expect(await getCommitted()).toBe(0);
       });
       await fleet.stop('SIGKILL');
@@ -105,6 +111,14 @@ describe('Kafka, in a group without committed offsets', () => {
     await current.fleet.waitFor('received', 1);
   }
 
+  if (IS_NESTJS_10) {
+  it('commits no starting offsets on NestJS 10', async () => {
+    await current.fleet.locks.using('order:busy', async () => {
+      await startWaiting({});
+      expect(await getCommitted()).toBe(0);
+    });
+  });
+  } else {
   it.each([
     ['a shutdown', {}, () => current.fleet.stop('SIGTERM').then(() => start({}, 1, {}))],
     ['a rebalance', { wait: '2m' }, () => start({}, 1, {})],
@@ -125,6 +139,7 @@ describe('Kafka, in a group without committed offsets', () => {
     expect(await finish(7)).toEqual(allProcessed(5));
     expect(fleet.get('processed').filter(({ id }) => id < FIRST_ID)).toEqual([]);
   });
+}
 
   it('leaves the offsets to an application that has turned off autoCommit', async () => {
     await current.fleet.locks.using('order:busy', async () => {

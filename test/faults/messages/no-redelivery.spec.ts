@@ -6,6 +6,7 @@ import { redis } from 'nestjs-locked/redis';
 import { firstValueFrom, lastValueFrom } from 'rxjs';
 import { type Broker, startMosquitto, startNats } from '../../support/brokers/broker.js';
 import { freePorts } from '../../support/free-ports.js';
+import { isNestJs10StartupLine } from '../../support/nestjs-version.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import {
   allProcessed,
@@ -63,7 +64,7 @@ async function send(messages: readonly Order[]): Promise<void> {
 }
 
 const busy = (count: number, workMs = 0) => orders(count, () => ({ order: 'busy', workMs }));
-const logLines = (): string[] => current.fleet.get('log').map(({ text }) => text);
+const logLines = (): string[] => current.fleet.get('log').map(({ text }) => text).filter((text) => !isNestJs10StartupLine(text));
 
 describe('events that cannot be redelivered', () => {
   it.each(['@Locked', '@UseLock'] as const)('processes 5,000 NATS events for one key: %s', async (decorator) => {
@@ -141,7 +142,7 @@ describe('events that cannot be redelivered', () => {
     const { fleet } = current;
     await start({}, 1);
     await send([{ id: 0 }]);
-    await fleet.waitFor('log', 1);
+    await fleet.waitUntil('a log line', () => logLines().length > 0);
     expect(fleet.get('dropped')).toEqual([{ handler: 'Orders.handle', code: 'LOCK_KEY' }]);
     expect(logLines()).toEqual([expect.stringMatching(/^Orders.handle: 1 message dropped.*LOCK_KEY/)]);
   });

@@ -1,4 +1,5 @@
 import { jest } from '@jest/globals';
+import { IS_NESTJS_10 } from '../../support/nestjs-version.js';
 import { Project } from '../../support/package/project.js';
 import { getTarballPath } from '../../support/package/releases.js';
 import { allProcessed, CONSUMER_SCRIPT, orders, TEST_TIMEOUT_MS } from './fleet.js';
@@ -49,7 +50,9 @@ describe.each(['3d77914', 'present'])(
       await send([{ id: 100, order: 'slow', workMs: 1_200 }]);
       await current.fleet.waitFor('processed', 1);
       await expectOpenChannel();
-      expect(await finish()).toEqual({ ...allProcessed(6), queued: 0, deadLettered: 5 });
+      // On NestJS 10, the package cannot see a nack, so it reports each event whose handler gets a lock error.
+      const dropped = IS_NESTJS_10 && version === 'present' && !/onBusy|skip/.test(ownLogic) ? 5 : 0;
+      expect(await finish()).toEqual({ ...allProcessed(6), dropped, queued: 0, deadLettered: 5 });
       expect(current.fleet.get('received')).toHaveLength(11);
     });
 
@@ -68,6 +71,17 @@ describe.each(['3d77914', 'present'])(
 );
 
 describe('a message is never settled twice', () => {
+  if (IS_NESTJS_10) {
+  it('applies a late nack on NestJS 10, where the package requeues nothing', async () => {
+    const { fleet } = current;
+    await fleet.start(consumer({ lock, ownLogic: 'delayed nack in a filter', settleDelayMs: 2_000 }), 1);
+    await fleet.locks.acquire('order:busy');
+    await send(busy);
+    await rabbit.waitForDeadLetters(5);
+    await expectOpenChannel();
+    expect(await finish()).toEqual({ ...allProcessed(5), dropped: 5, queued: 0, deadLettered: 5 });
+  });
+  } else {
   it('ignores a nack that comes after the message was requeued', async () => {
     const { fleet } = current;
     await fleet.start(consumer({ lock, ownLogic: 'delayed nack in a filter', settleDelayMs: 2_000 }), 1);
@@ -94,6 +108,7 @@ describe('a message is never settled twice', () => {
     await expectOpenChannel();
     expect(await finish()).toEqual({ ...allProcessed(7), queued: 0, deadLettered: 0 });
   });
+}
 
   it('does not requeue a refused message that ack(message, true) of a later message has covered', async () => {
     const { fleet } = current;
@@ -107,7 +122,7 @@ describe('a message is never settled twice', () => {
     ]);
     await fleet.waitFor('processed', 2);
     await expectOpenChannel();
-    expect(await finish()).toEqual({ ...allProcessed(7), queued: 0, deadLettered: 0 });
+    expect(await finish()).toEqual({ ...allProcessed(7), dropped: IS_NESTJS_10 ? 1 : 0, queued: 0, deadLettered: 0 });
     expect(fleet.get('received')).toHaveLength(8);
   });
 

@@ -4,6 +4,7 @@ import { ClientProxyFactory, Transport } from '@nestjs/microservices';
 import { firstValueFrom } from 'rxjs';
 import { startFailingWorker } from '../../support/gateway/failures.js';
 import { getLocalResponses, getResponses, PLATFORMS } from '../../support/gateway/gateway.js';
+import { IS_NESTJS_10, isNestJs10StartupLine, NO_SERVER_LIST } from '../../support/nestjs-version.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { IS_FULL_RUN } from '../../support/rounds.js';
 import { allProcessed, type ConsumerConfig, orders, TEST_TIMEOUT_MS } from './fleet.js';
@@ -17,7 +18,52 @@ const EMPTY = { queued: 0, deadLettered: 0 };
 const busy = (count: number) => orders(count, () => ({ order: 'busy' }));
 const free = (count: number) => orders(count, (id) => ({ order: `free-${id}` }), 1_000);
 
+/** NestJS 10 does not list its servers, so the package cannot detect manual ack, and never settles a message. */
+function testUndetectedManualAck(): void {
+  it('warns at startup on NestJS 10, and keeps events in memory during an outage', async () => {
+    const { fleet } = current;
+    await fleet.start(consumer(), 1);
+    expect(fleet.get('log').map(({ text }) => text)).toContainEqual(expect.stringMatching(NO_SERVER_LIST));
+    await fleet.outage(0, () => send(busy(20)).then(() => fleet.waitFor('refused', 1)));
+    await fleet.waitFor('processed', 20);
+    expect(await finish()).toEqual({ ...allProcessed(20), ...EMPTY });
+  });
+
+  it.each([
+    ['a busy key', { wait: 0 }, 'busy', 1],
+    ["onBusy: 'skip'", { wait: 0, onBusy: 'skip' }, 'busy', 0],
+    ['an invalid key', {}, undefined, 1],
+  ])('leaves a refused event unacked on NestJS 10: %s', async (_name, lock, order, dropped) => {
+    const { fleet } = current;
+    await fleet.start(consumer({ lock }), 1);
+    await fleet.locks.acquire('order:busy');
+    // The second handler outlasts the delay after which the package would settle the first message.
+    await send([{ id: 0, ...(order && { order }) }, { id: 1, order: 'slow', workMs: 2_000 }]);
+    await fleet.waitFor('processed', 1);
+    expect(await finish()).toEqual({ ...allProcessed(1), dropped, queued: 1, deadLettered: 0 });
+    expect(fleet.get('received')).toHaveLength(2);
+  });
+
+  it('runs a waiting event on NestJS 10 although its channel has closed, and the broker keeps it too', async () => {
+    const { fleet } = current;
+    await fleet.start(consumer(), 1);
+    const lease = await fleet.locks.acquire('order:busy');
+    // An ack would throw before the consumer reports its work.
+    await send([{ id: 0, order: 'busy', ack: 'none' }]);
+    await fleet.waitFor('received', 1);
+    const finished = finish();
+    await rabbit.waitForNoConsumer();
+    await lease.release();
+    expect(await finished).toEqual({ ...allProcessed(1), queued: 1, deadLettered: 0 });
+  });
+}
+
 describe('RabbitMQ with manual ack', () => {
+  if (IS_NESTJS_10) {
+    testUndetectedManualAck();
+    return;
+  }
+
   const VARIANTS: Record<string, Partial<ConsumerConfig>> = {
     '@Locked': {},
     '@UseLock': { decorator: '@UseLock' },
@@ -220,7 +266,7 @@ describe('RabbitMQ with auto-ack', () => {
     });
     await fleet.waitFor('processed', 5_000);
     expect(await finish()).toEqual({ ...allProcessed(5_000), ...EMPTY });
-    expect(fleet.get('log')).toEqual([]);
+    expect(fleet.get('log').filter(({ text }) => !isNestJs10StartupLine(text))).toEqual([]);
   });
 
   it.each([true, false])(

@@ -7,6 +7,7 @@ import { EventEmitter2, EventEmitterModule } from '@nestjs/event-emitter';
 import { EventPattern, ServerKafka, ServerRMQ, ServerTCP } from '@nestjs/microservices';
 import { Locked, LockModule, memory } from 'nestjs-locked';
 import { boot } from '../../support/nest/application.js';
+import { IS_NESTJS_10, NO_SERVER_LIST } from '../../support/nestjs-version.js';
 
 // Each test imitates a future version by taking one member away from the installed packages.
 describe('a missing internal of NestJS', () => {
@@ -56,7 +57,7 @@ describe('a missing internal of NestJS', () => {
     await start({ imports: [CqrsModule.forRoot(), EventEmitterModule.forRoot()], controllers: [Orders] });
     for (const server of [new ServerKafka({}), new ServerRMQ({ noAck: false }), new ServerTCP({})])
       await addServer(server);
-    expect(warnings).toEqual([]);
+    expect(warnings).toEqual(IS_NESTJS_10 ? [expect.stringMatching(NO_SERVER_LIST)] : []);
   });
 
   it('causes a warning for the distance of modules', async () => {
@@ -67,11 +68,11 @@ describe('a missing internal of NestJS', () => {
   });
 
   it('causes a warning for the list of servers, if a message handler is locked', async () => {
-    remove(ModulesContainer.prototype, 'getRpcTargetRegistry');
+    if (!IS_NESTJS_10) remove(ModulesContainer.prototype, 'getRpcTargetRegistry');
     await start();
     expect(warnings).toEqual([]);
     await start({ controllers: [Orders] });
-    expect(warnings).toEqual([expect.stringMatching(/`ModulesContainer\.getRpcTargetRegistry`.* 11\.1\.4/)]);
+    expect(warnings).toEqual([expect.stringMatching(NO_SERVER_LIST)]);
   });
 
   it('causes a warning for `_on` of EventEmitter2', async () => {
@@ -94,7 +95,8 @@ describe('a missing internal of NestJS', () => {
       );
       for (const server of servers) if (member in server) remove(server, member);
       for (const server of servers) await addServer(server);
-      expect(warnings).toEqual([expect.stringMatching(`\`ServerKafka.${member}\`.* fromBeginning`)]);
+      // NestJS 10 does not list its servers, so they are neither tracked nor checked.
+      expect(warnings).toEqual(IS_NESTJS_10 ? [] : [expect.stringMatching(`\`ServerKafka.${member}\`.* fromBeginning`)]);
     },
   );
 
@@ -104,7 +106,7 @@ describe('a missing internal of NestJS', () => {
       const servers = [{ noAck: false }, { noAck: true }, {}].map((options) => new ServerRMQ(options));
       for (const server of servers) while (member in server) remove(server, member);
       for (const server of servers) await addServer(server);
-      expect(warnings).toEqual([expect.stringMatching(`\`ServerRMQ.${member}\`.* unacked`)]);
+      expect(warnings).toEqual(IS_NESTJS_10 ? [] : [expect.stringMatching(`\`ServerRMQ.${member}\`.* unacked`)]);
     },
   );
 });

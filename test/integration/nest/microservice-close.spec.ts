@@ -4,7 +4,7 @@ import { NestApplicationContext, NestFactory } from '@nestjs/core';
 import { type MicroserviceOptions, Server } from '@nestjs/microservices';
 import { LockModule, LockService, memory } from 'nestjs-locked';
 import { getResultOrCode } from '../../support/nest/application.js';
-import { IS_BEFORE_NESTJS_12 } from '../../support/nestjs-version.js';
+import { IS_BEFORE_NESTJS_12, IS_NESTJS_10 } from '../../support/nestjs-version.js';
 
 /** An imitation of a transport whose `close()` waits for its running handlers, as that of Kafka does. */
 class GracefulTransport extends Server {
@@ -51,6 +51,14 @@ async function callBusyKey(locks: LockService, whileWaiting: () => unknown = () 
 }
 
 describe('shutdown.wait and the transport of a microservice', () => {
+  if (IS_NESTJS_10) {
+  it('does not limit the waits that keep the transport open at app.close() on NestJS 10', async () => {
+    const { app, strategy, locks } = await startStandalone();
+    strategy.handler = callBusyKey(locks);
+    await app.close();
+    expect(await strategy.handler).toBe('ran');
+  });
+  } else {
   it('limits the waits that keep the transport open at app.close()', async () => {
     const { app, strategy, locks } = await startStandalone();
     const lease = await locks.acquire('busy');
@@ -60,6 +68,7 @@ describe('shutdown.wait and the transport of a microservice', () => {
     await lease.release();
     await closed;
   });
+}
 
   it('limits no later wait if only the transport was closed', async () => {
     const { app, strategy, locks } = await startStandalone();

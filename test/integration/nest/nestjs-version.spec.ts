@@ -19,9 +19,9 @@ async function checkApplication(exports: object): Promise<string[]> {
   return logWarning.mock.calls.flat().map(String);
 }
 
-it('warns at startup on NestJS 10, which has no IntrinsicException', async () => {
-  const exports = Object.entries(common).filter(([name]) => name !== 'IntrinsicException');
-  const message = /NestJS 10 and older are not supported\..* Upgrade to NestJS 11 or 12\./;
+it('warns at startup on NestJS 9, which has no @Search()', async () => {
+  const exports = Object.entries(common).filter(([name]) => name !== 'Search');
+  const message = /NestJS 9 and older are not supported\..* Upgrade to NestJS 10 or newer\./;
   expect(await checkApplication(Object.fromEntries(exports))).toEqual([expect.stringMatching(message)]);
   expect(warnings).toEqual([expect.stringMatching(message)]);
 });

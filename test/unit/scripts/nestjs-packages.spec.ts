@@ -10,6 +10,12 @@ describe('the packages of test:nestjs-11', () => {
     expect(listDowngrades(manifest, packages)).toContainEqual({ name: '@nestjs/core', argument: '@nestjs/core@11' });
   });
 
+  it('include the other packages that an older NestJS needs', () => {
+    const manifest = JSON.parse(readFileSync('package.json', 'utf8')) as { devDependencies: object };
+    const downgrades = listDowngrades(manifest, VERSIONS['nestjs-10'].packages);
+    expect(downgrades).toContainEqual({ name: 'nats', argument: 'nats@2' });
+  });
+
   it('refuse a NestJS package whose version for NestJS 11 is unknown', () => {
     expect(() => listDowngrades({ devDependencies: { '@nestjs/swagger': '^12.0.0' } }, packages)).toThrow(
       '@nestjs/swagger',

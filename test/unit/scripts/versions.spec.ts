@@ -52,7 +52,8 @@ describe('the specs of a version', () => {
 
   it.each([
     ['mikro-orm-7', /\blistClients\(/],
-    ['nestjs-11', /\/nestjs-version\.js/],
+    ['nestjs-11', /\bIS_BEFORE_NESTJS_12\b/],
+    ['nestjs-10', /\/nestjs-version\.js/],
   ])('include, for %s, each that contains %s', (name, pattern) => {
     const dependent = listSpecs(['.']).filter((spec) => pattern.test(readFileSync(spec, 'utf8')));
     expect(dependent).not.toEqual([]);
