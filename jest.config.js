@@ -1,8 +1,10 @@
 import { getSpecPatterns, PROJECT_NAMES } from './scripts/support/projects.mjs';
+import { findUninstalled } from './scripts/support/versions.mjs';
 
 /** The options that all projects have in common. test/projects.mjs declares the projects. */
 export const PROJECT_OPTIONS = {
   testEnvironment: '<rootDir>/test/support/jest/environment.mjs',
+  setupFiles: findUninstalled(['nestjs-10']) ? [] : ['<rootDir>/test/support/jest/nestjs-10-setup.cjs'],
   // With lib, the coverage also lists the files that no spec loads.
   roots: ['<rootDir>/lib', '<rootDir>/test', '<rootDir>/sample-app'],
   extensionsToTreatAsEsm: ['.ts'],

@@ -1,5 +1,5 @@
 // Reads the declarations in test/versions.mjs.
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { VERSIONS as DECLARED } from '../../test/versions.mjs';
 import { ROOT, ScriptError } from './script.mjs';
@@ -37,7 +37,9 @@ export function selectVersions(selection = '', nodeMajor = Number.parseInt(proce
 /** Returns the one of these versions whose `packages` differ from the installed ones, if there is one. */
 export function findUninstalled(names) {
   const isInstalled = ([name, major]) => {
-    const { version } = JSON.parse(readFileSync(join(ROOT, 'node_modules', name, 'package.json'), 'utf8'));
+    const manifest = join(ROOT, 'node_modules', name, 'package.json');
+    if (!existsSync(manifest)) return false;
+    const { version } = JSON.parse(readFileSync(manifest, 'utf8'));
     return Number.parseInt(version) === major;
   };
   return names.find((name) => !Object.entries(VERSIONS[name].packages ?? {}).every(isInstalled));

@@ -1,5 +1,6 @@
 import { RequestMethod, VERSION_NEUTRAL, VersioningType } from '@nestjs/common';
 import type { ApplicationConfig } from '@nestjs/core';
+import { NESTJS } from '../lifecycle/nestjs-version.js';
 import { DEFAULT_PATH, type LockDashboardRoute } from './dashboard.options.js';
 
 /** Explains the routing settings of the application that would make a browser's requests fail with 404. */
@@ -18,7 +19,7 @@ export function* findRouteProblems(route: LockDashboardRoute, config: Applicatio
     isExcluded('/api/revoke', RequestMethod.POST),
   ]);
   if (config.getGlobalPrefix() && excluded.size > 1)
-    yield `The dashboard's page cannot reach its data, because setGlobalPrefix() excludes only some of its routes. Exclude all of them: ['${path}', '${path}/{*path}'].`;
+    yield `The dashboard's page cannot reach its data, because setGlobalPrefix() excludes only some of its routes. Exclude all of them: ['${path}', '${path}/${NESTJS.routeWildcard}'].`;
   const type = config.getVersioning()?.type;
   const isNeutral = [route.version ?? VERSION_NEUTRAL].flat().includes(VERSION_NEUTRAL);
   if (!isNeutral && type !== VersioningType.URI && type !== VersioningType.CUSTOM)

@@ -14,6 +14,9 @@ export const NESTJS = {
 
   /** NestJS 10 shuts modules down in their starting order, and gives global modules no special position. */
   shutsDownInReverse: !IS_BEFORE_11,
+
+  /** The pattern that matches the rest of a route's path. */
+  routeWildcard: IS_BEFORE_11 ? '(.*)' : '{*path}',
 } as const;
 
 const MODULE_ID = Symbol('nestjs-locked:module-id');

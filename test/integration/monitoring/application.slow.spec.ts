@@ -24,6 +24,7 @@ import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { startServer } from '../../support/servers/start-server.js';
 import { inSpan, lockedCallPaths, recordSpans } from '../../support/span-recorder.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
+import { getTcpPort } from '../../support/nest/tcp-port.js';
 
 allowWarnings(/^NESTJS_LOCKED_METRICS .* no meter provider/);
 
@@ -189,7 +190,7 @@ describe('the spans of an application', () => {
     const tcp = (port: number) => ({ transport: Transport.TCP as const, options: { host: '127.0.0.1', port } });
     const service = module.createNestMicroservice(tcp(0));
     await service.listen();
-    const client = ClientProxyFactory.create(tcp(service.unwrap<{ address(): { port: number } }>().address().port));
+    const client = ClientProxyFactory.create(tcp(getTcpPort(service)));
     const emit = (pattern: string, id: string) =>
       lastValueFrom(client.emit(pattern, { order: '7', id }), { defaultValue: null });
     const label = 'order:<event.order>';

@@ -47,6 +47,21 @@ describe.each(EXPORTERS)('a hot reload with %s', (_name, createExporter) => {
   );
 });
 
+it.each(EXPORTERS)('%s reports a lock in onApplicationShutdown()', async (_name, createExporter) => {
+  const exporter = createExporter();
+  let held: unknown;
+  const useFactory = (locks: LockService) => ({
+    async onApplicationShutdown(): Promise<void> {
+      const scrape = await locks.using('flush', { label: 'flush' }, () => exporter.scrape());
+      held = scrape.values('held', { lock: 'flush' });
+    },
+  });
+  const providers = [{ provide: 'flush', inject: [LockService], useFactory }];
+  const app = await boot({ imports: [exporter.createModule()], providers });
+  await app.close();
+  expect(held).toEqual([1]);
+});
+
 describe('the OpenTelemetry SDK', () => {
   const createLocker = () => new Locker(memory({ singleProcess: true }));
   afterEach(() => metrics.disable());

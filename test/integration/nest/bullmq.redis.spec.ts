@@ -15,6 +15,7 @@ import { RedisKeyspace } from '../../support/servers/redis-keyspace.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
 import { createUniqueName } from '../../support/servers/unique-name.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
+import { IS_NESTJS_10 } from '../../support/nestjs-version.js';
 
 const JOBS = 491;
 /** Part of the name of every queue and lock, because the server may be shared. */
@@ -132,6 +133,11 @@ describe('a BullMQ worker during the wait for running calls', () => {
         await app.get(LockService).using('report', () => events.push('job ends'));
       }
 
+      /** On NestJS 10, BullModule waits for the job before it is this class's turn in the next hook. */
+      async beforeApplicationShutdown(): Promise<void> {
+        if (IS_NESTJS_10 && forcesClose) await this.worker.close(true);
+      }
+
       async onApplicationShutdown(): Promise<void> {
         events.push('database closes');
         if (forcesClose) await this.worker.close(true);
@@ -174,6 +180,20 @@ describe('a BullMQ worker during the wait for running calls', () => {
     expect(events).toEqual(['job ends', 'database closes']);
   });
 
+  if (IS_NESTJS_10) {
+it('delays other modules on NestJS 10 until a job that outlasts shutdown.drain has ended', async () => {
+    const { app, events, gate } = await start({ drain: 100 });
+    await queue.add('endless', {});
+    await gate.entered;
+    const lease = await app.get(LockService).acquire('manual');
+    const closed = app.close();
+    await once(lease.signal, 'abort');
+    expect(events).toEqual([]);
+    gate.open();
+    await closed;
+    expect(events).toEqual(['database closes']);
+  });
+} else {
   it('lets other modules shut down if a job outlasts shutdown.drain', async () => {
     const { app, events, gate } = await start({ drain: 100 });
     await queue.add('endless', {});
@@ -181,6 +201,7 @@ describe('a BullMQ worker during the wait for running calls', () => {
     await app.close();
     expect(events[0]).toBe('database closes');
   });
+}
 
   it('lets the application abandon such a job with close(true)', async () => {
     const { app, events, gate, worker } = await start({ drain: 100 }, { forcesClose: true });

@@ -16,6 +16,7 @@ import request from 'supertest';
 import { lastValueFrom } from 'rxjs';
 import { type LockBusyError, LockError, Locked, LockService } from 'nestjs-locked';
 import { serve } from '../../support/nest/application.js';
+import { getTcpPort } from '../../support/nest/tcp-port.js';
 
 @Injectable()
 class Orders {
@@ -95,7 +96,7 @@ describe('lock errors that a service throws', () => {
       const options = { host: '127.0.0.1', port: 0 };
       const service = hybrid.connectMicroservice({ transport: Transport.TCP, options }, { inheritAppConfig: true });
       await hybrid.startAllMicroservices();
-      const { port } = service.unwrap<{ address(): { port: number } }>().address();
+      const port = getTcpPort(service);
       client = ClientProxyFactory.create({ transport: Transport.TCP, options: { host: '127.0.0.1', port } });
     });
   });

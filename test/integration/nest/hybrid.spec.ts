@@ -22,6 +22,7 @@ import request from 'supertest';
 import { lastValueFrom, type Observable, throwError } from 'rxjs';
 import { currentLease, LockBusyError, Locked, LockService, UseLock } from 'nestjs-locked';
 import { callWhileHeldAndFree, serve } from '../../support/nest/application.js';
+import { getTcpPort } from '../../support/nest/tcp-port.js';
 
 interface Order {
   readonly id: string;
@@ -99,7 +100,7 @@ async function connect(app: INestApplication, inheritAppConfig: boolean): Promis
   const options = { host: '127.0.0.1', port: 0 };
   const service = app.connectMicroservice({ transport: Transport.TCP, options }, { inheritAppConfig });
   await app.startAllMicroservices();
-  const { port } = service.unwrap<{ address(): { port: number } }>().address();
+  const port = getTcpPort(service);
   return ClientProxyFactory.create({ transport: Transport.TCP, options: { host: '127.0.0.1', port } });
 }
 

@@ -1,5 +1,4 @@
 import type { Server } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { jest } from '@jest/globals';
 import { Controller, Get, type INestApplication, Injectable, Logger, Param } from '@nestjs/common';
 import { ClientProxyFactory, EventPattern, MessagePattern, Payload, Transport } from '@nestjs/microservices';
@@ -7,6 +6,8 @@ import { lastValueFrom } from 'rxjs';
 import request from 'supertest';
 import { LockBackendError, Locked, LockService, LockShutdownError } from 'nestjs-locked';
 import { serve, until } from '../../support/nest/application.js';
+import { getTcpPort } from '../../support/nest/tcp-port.js';
+import { IS_NESTJS_10 } from '../../support/nestjs-version.js';
 
 const IDS = Array.from({ length: 20 }, (_, index) => `item-${String(index)}`);
 const sharedError = new LockShutdownError();
@@ -71,7 +72,7 @@ describe('many failures of one kind', () => {
     app = await serve({ controllers: [Shop], providers: [Stock] });
     const service = app.connectMicroservice({ transport: Transport.TCP, options: { host: '127.0.0.1', port: 0 } });
     await service.listen();
-    const { port } = service.unwrap<Server>().address() as AddressInfo;
+    const port = getTcpPort(service);
     client = ClientProxyFactory.create({ transport: Transport.TCP, options: { host: '127.0.0.1', port } });
   });
   afterEach(async () => {
@@ -102,11 +103,13 @@ describe('many failures of one kind', () => {
     ['@EventPattern', 'bought'],
     ['@MessagePattern', 'buy'],
   ])('logs each event that fails in a %s handler, because it gets no reply', async (_name, pattern) => {
+    // NestJS 10 does not list its servers, which alone can tell such an event from a request.
+    const logged = IS_NESTJS_10 && pattern === 'buy' ? IDS.slice(0, 1) : IDS;
     await app.get(LockService).using('stock', async () => {
       for (const id of IDS) await lastValueFrom(client.emit(pattern, id), { defaultValue: null });
-      await until(() => getLines().length === IDS.length);
+      await until(() => getLines().length === logged.length);
     });
-    expect(getLines()).toEqual(IDS.map(() => inFull('warn', 'LOCK_TIMEOUT')));
+    expect(getLines()).toEqual(logged.map(() => inFull('warn', 'LOCK_TIMEOUT')));
   });
 
   it("logs each of the application's own errors", async () => {

@@ -12,6 +12,8 @@ import { NestFactory } from '@nestjs/core';
 import { Cron, ScheduleModule } from '@nestjs/schedule';
 import { Leader, type Lease, Locked, LockModule, LockService, memory } from 'nestjs-locked';
 import { pollUntil } from '../../support/timing/poll-until.js';
+import { IS_NESTJS_10 } from '../../support/nestjs-version.js';
+import { boot, getResultOrCode } from '../../support/nest/application.js';
 
 const events: string[] = [];
 
@@ -80,6 +82,22 @@ describe('the startup and shutdown order of LockModule', () => {
       expect(events.slice(3)).toEqual(['leader stops', 'database stops']);
     },
   );
+
+  it.each([
+    ['beforeApplicationShutdown', false, 'ran'],
+    ['onApplicationShutdown', true, 'ran'],
+    // NestJS 10 can close the client's module first, so the locks must end before all such hooks.
+    ['onApplicationShutdown', false, IS_NESTJS_10 ? 'LOCK_SHUTDOWN' : 'ran'],
+  ])('answers a lock in %s(), with ownsConnections: %s', async (hook, ownsConnections, expected) => {
+    let result: unknown;
+    const useFactory = (locks: LockService) => ({
+      [hook]: async () => (result = await getResultOrCode(() => locks.using('flush', () => 'ran'))),
+    });
+    const backend = Object.assign(memory({ singleProcess: true }), { ownsConnections });
+    const app = await boot({ providers: [{ provide: 'flush', inject: [LockService], useFactory }] }, { backend });
+    await app.close();
+    expect(result).toBe(expected);
+  });
 
   it('closes the backend before the module that provides its client shuts down', async () => {
     @Injectable()

@@ -1,4 +1,3 @@
-import type { AddressInfo, Server } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { Controller, type ExecutionContext, Get, Injectable } from '@nestjs/common';
 import { ClientProxyFactory, EventPattern, Transport } from '@nestjs/microservices';
@@ -6,6 +5,7 @@ import { type DroppedEvent, lockChannels, Locked, LockService, memory, UseLock }
 import request from 'supertest';
 import { boot, serve, until } from '../../support/nest/application.js';
 import { subscribeTo } from '../../support/subscribe-to.js';
+import { getTcpPort } from '../../support/nest/tcp-port.js';
 
 interface Customer {
   readonly id: string;
@@ -99,7 +99,7 @@ describe('`permits` as a function', () => {
       hybrid.connectMicroservice({ transport: Transport.TCP, options: { host, port: 0 } });
       await hybrid.startAllMicroservices();
     });
-    const { port } = app.getMicroservices()[0]!.unwrap<Server>().address() as AddressInfo;
+    const port = getTcpPort(app.getMicroservices()[0]!);
     const client = ClientProxyFactory.create({ transport: Transport.TCP, options: { host, port } });
     client.emit('export', {});
     await until(() => calls > 0);

@@ -12,6 +12,7 @@ import { Test } from '@nestjs/testing';
 import { lastValueFrom } from 'rxjs';
 import { currentLease, Locked, LockModule, LockService, memory, UseLock } from 'nestjs-locked';
 import { Gate } from '../../support/gate.js';
+import { getTcpPort } from '../../support/nest/tcp-port.js';
 
 interface Order {
   readonly sku: string;
@@ -62,7 +63,7 @@ describe('locks over RPC', () => {
     const tcp = { transport: Transport.TCP as const, options: { host: '127.0.0.1', port: 0 } };
     service = module.createNestMicroservice(tcp);
     await service.listen();
-    const { port } = service.unwrap<{ address(): { port: number } }>().address();
+    const port = getTcpPort(service);
     client = ClientProxyFactory.create({ transport: Transport.TCP, options: { host: '127.0.0.1', port } });
     locks = service.get(LockService);
   });

@@ -8,6 +8,7 @@ import { Locked, Locker, LockModule, LockService } from 'nestjs-locked';
 import { mongodb } from 'nestjs-locked/mongodb';
 import { startMongodb } from '../../support/servers/mongodb-server.js';
 import type { Server } from '../../support/servers/start-server.js';
+import { IS_NESTJS_10 } from '../../support/nestjs-version.js';
 
 @Injectable()
 class Reports {
@@ -68,6 +69,8 @@ describe('an application whose locks use the connection of MongooseModule', () =
     const { app, logs } = await start('first');
     await app.get(LockService).acquire('manual');
     await app.close();
-    expect(logs).toContainEqual(expect.stringContaining('A lock may stay held until its lease expires'));
+    // On NestJS 10, the locks close before the connection, whatever the order of the imports.
+    if (IS_NESTJS_10) expect(logs).toEqual([]);
+    else expect(logs).toContainEqual(expect.stringContaining('A lock may stay held until its lease expires'));
   });
 });

@@ -13,6 +13,7 @@ import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { latency } from '../../support/proxy/toxics.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
+import { IS_NESTJS_10 } from '../../support/nestjs-version.js';
 
 describe('a @Locked method that is running when the application closes', () => {
   let server: Server;
@@ -104,6 +105,9 @@ describe.each([
   ['its own', true],
   ["the application's", false],
 ])('the wait for running calls, on a backend with %s connections', (_name, ownsConnections) => {
+  /** `module-order.spec.ts` shows that a lock in the hook is then refused. */
+  const closesBeforeHooks = IS_NESTJS_10 && !ownsConnections;
+
   async function start(shutdown: ShutdownOptions) {
     const events: string[] = [];
 
@@ -112,7 +116,8 @@ describe.each([
       constructor(private readonly locks: LockService) {}
 
       async onApplicationShutdown(): Promise<void> {
-        await this.locks.using('cleanup', () => events.push('database closes'));
+        if (closesBeforeHooks) events.push('database closes');
+        else await this.locks.using('cleanup', () => events.push('database closes'));
       }
     }
 
@@ -135,6 +140,15 @@ describe.each([
     expect(events).toEqual(['first', 'second', 'database closes']);
   });
 
+  if (closesBeforeHooks) {
+it('is followed on NestJS 10 by the wait for a lease from acquire()', async () => {
+    const { app, events, locks } = await start({ drain: '1m' });
+    const lease = await locks.acquire('manual');
+    const released = sleep(50).then(() => events.push('lease ends')).then(() => lease.release());
+    await Promise.all([released, app.close()]);
+    expect(events).toEqual(['lease ends', 'database closes']);
+  });
+} else {
   it('includes neither a lease from acquire() nor a later call', async () => {
     const { app, events, locks } = await start({ drain: '1m' });
     const lease = await locks.acquire('manual');
@@ -146,6 +160,7 @@ describe.each([
     await lease.release();
     await closed;
   });
+}
 
   it('revokes a call after shutdown.drain, and lets other modules acquire without a second drain', async () => {
     const drainMs = 500;

@@ -3,6 +3,7 @@ import { EventEmitter2, EventEmitterModule, OnEvent } from '@nestjs/event-emitte
 import { Cron, Interval, ScheduleModule, SchedulerRegistry, Timeout } from '@nestjs/schedule';
 import { currentLease, detached, Locked, LockService } from 'nestjs-locked';
 import { boot, until } from '../../support/nest/application.js';
+import { fireTick } from '../../support/nest/schedule.js';
 
 let runs: string[] = [];
 const recordRun = (): Promise<void> => {
@@ -71,7 +72,7 @@ describe('@Locked on scheduled methods and event listeners', () => {
   afterEach(() => app.close());
 
   it.each(['above', 'below'])('skips a @Cron run while the lock is busy, with @Cron %s @Locked', async (name) => {
-    const tick = () => app.get(SchedulerRegistry).getCronJob(name).fireOnTick();
+    const tick = () => fireTick(app.get(SchedulerRegistry).getCronJob(name));
     const job = `cron:${name}`;
     await locks.using(job, () => detached(tick));
     expect(runs).not.toContain(job);

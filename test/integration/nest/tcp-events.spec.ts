@@ -10,6 +10,7 @@ import { trackTcpServer } from '../../../lib/nest/messages/tcp.js';
 import { freePorts } from '../../support/free-ports.js';
 import { Gate } from '../../support/gate.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
+import { IS_NESTJS_10 } from '../../support/nestjs-version.js';
 
 const tenant = new AsyncLocalStorage<string>();
 let slowGuard: Gate;
@@ -113,9 +114,11 @@ describe('TCP events that wait for a lock', () => {
     });
     await started(1);
     emit(['a', 'b', 'c']);
-    await started(2);
+    // NestJS 10 has no such limit.
+    const running = IS_NESTJS_10 ? ['waited', 'a', 'b', 'c'] : ['waited', 'a'];
+    await started(running.length);
     await sleep(400);
-    expect(orders.started).toEqual(['waited', 'a']);
+    expect(orders.started).toEqual(running);
     orders.gate.open();
     await started(5);
   });

@@ -13,8 +13,6 @@ const ALWAYS_ALLOWED = [
   /^NESTJS_LOCKED_REDIS .*The Redis clock differs/,
   /^NESTJS_LOCKED_SQL PostgreSQL notifications do not arrive/,
   /^NESTJS_LOCKED_STORE .* (will keep retrying|could not watch a key)/,
-  // NestJS 10 logs this if a stall of 10 ms hits the startup.
-  /\[ModuleTokenFactory\] The module .* to serialize/,
 ];
 
 // Node prints process warnings in a listener of its own.

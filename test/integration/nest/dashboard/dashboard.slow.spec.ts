@@ -30,6 +30,7 @@ import { captureWarnings } from '../../../support/capture-warnings.js';
 import { loadFastify } from '../../../support/jest/load-fastify.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
 import { tracing } from '../tracing.js';
+import { IS_NESTJS_10 } from '../../../support/nestjs-version.js';
 import { ALLOW_ALL, closeDashboards, PLATFORMS, startDashboard } from './dashboard.fixture.js';
 
 afterEach(async () => {
@@ -129,11 +130,12 @@ describe.each(PLATFORMS)('the dashboard on %s', (platform) => {
       .expect(200, /"backend":"default"/);
   });
 
+  const rest = IS_NESTJS_10 ? '(.*)' : '{*path}';
   it.each([
     [['locks'], 1],
-    [['locks/api/{*path}'], 1],
-    [['locks', { path: 'locks/{*path}', method: RequestMethod.GET }], 1],
-    [['locks', 'locks/{*path}'], 0],
+    [[`locks/api/${rest}`], 1],
+    [['locks', { path: `locks/${rest}`, method: RequestMethod.GET }], 1],
+    [['locks', `locks/${rest}`], 0],
     [['health'], 0],
   ])('warns if excluding %j from the global prefix separates the page from its data', async (exclude, count) => {
     const warn = jest.spyOn(Logger.prototype, 'warn');
@@ -143,7 +145,7 @@ describe.each(PLATFORMS)('the dashboard on %s', (platform) => {
     const responses = [await request(url).get(`${page}/api/state`), await request(url).post(`${page}/api/revoke`)];
 
     expect(responses.some(({ status }) => status === 404)).toBe(count > 0);
-    expect(warn.mock.calls.filter(([text]) => String(text).includes("['locks', 'locks/{*path}']"))).toHaveLength(count);
+    expect(warn.mock.calls.filter(([text]) => String(text).includes(`['locks', 'locks/${rest}']`))).toHaveLength(count);
   });
 
   it.each([

@@ -5,6 +5,7 @@ import { DiscoveryService, ModulesContainer } from '@nestjs/core';
 import { Cron, Interval, SchedulerRegistry } from '@nestjs/schedule';
 import { CronJob } from 'cron';
 import { LockService } from 'nestjs-locked';
+import { IS_NESTJS_10 } from '../../../support/nestjs-version.js';
 import { HOUR, useFleet } from './fleet.js';
 
 const fleet = useFleet();
@@ -47,7 +48,7 @@ const CRON_JOB_CHANGES: [string, (cronJob: CronJob) => unknown][] = [
   ['a parsed field is missing', (cronJob) => replaceHourField(cronJob, undefined)],
   ['a parsed field is a Set', (cronJob) => replaceHourField(cronJob, new Set([3]))],
   ['a parsed field is an array', (cronJob) => replaceHourField(cronJob, [3])],
-  ['`isActive` is missing', (cronJob) => Object.defineProperty(cronJob, 'isActive', { value: undefined })],
+  ['`isActive` is missing', (cronJob) => Object.defineProperty(cronJob, IS_NESTJS_10 ? 'running' : 'isActive', { value: undefined })],
 ];
 
 describe('a job whose timer cannot be read', () => {

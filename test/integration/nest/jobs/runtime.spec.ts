@@ -2,6 +2,7 @@ import { jest } from '@jest/globals';
 import { Cron, SchedulerRegistry } from '@nestjs/schedule';
 import { CronJob, CronTime } from 'cron';
 import { Locked, LockService, type ScheduleJobOptions } from 'nestjs-locked';
+import { IS_NESTJS_10 } from '../../../support/nestjs-version.js';
 import { formatTime, HOUR, MINUTE, SECOND, sleep, useFleet } from './fleet.js';
 
 const fleet = useFleet();
@@ -130,7 +131,9 @@ describe('LockService.lockCronJob()', () => {
     await fleet.advance(0);
     job.stop();
     await fleet.advance(2 * MINUTE);
-    expect(errorHandler.mock.calls).toEqual([[fault]]);
+    // The `cron` of `@nestjs/schedule` 4 has no `errorHandler`, so the error is logged.
+    if (IS_NESTJS_10) expect(fleet.errors.splice(0)).toEqual([fault]);
+    else expect(errorHandler.mock.calls).toEqual([[fault]]);
   });
 
   it('stops an earlier CronJob with the same key, and reports it if that CronJob is started again', async () => {

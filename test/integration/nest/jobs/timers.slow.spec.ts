@@ -2,6 +2,7 @@ import { Injectable, type OnApplicationBootstrap } from '@nestjs/common';
 import { Cron, Interval, SchedulerRegistry, Timeout } from '@nestjs/schedule';
 import { CronJob, CronTime } from 'cron';
 import { Locked, LockService } from 'nestjs-locked';
+import { IS_NESTJS_10 } from '../../../support/nestjs-version.js';
 import { formatTime, MINUTE, SECOND, sleep, useFleet } from './fleet.js';
 
 const fleet = useFleet();
@@ -110,7 +111,8 @@ describe('a @Cron job', () => {
     await fleet.advanceTo('05T02:02:10');
     void app.get(SchedulerRegistry).getCronJob('report').stop();
     await fleet.advance(5 * MINUTE);
-    expect(fleet.runs).toEqual(['05T02:01:00']);
+    // `@nestjs/schedule` 4 has no `waitForCompletion`, so it has already made the call for the second tick.
+    expect(fleet.runs).toEqual(IS_NESTJS_10 ? ['05T02:01:00', '05T02:02:00'] : ['05T02:01:00']);
   });
 
   it('runs the most recent tick once if the application calls the method and no timer is mounted', async () => {
@@ -129,7 +131,8 @@ describe('catchUp', () => {
   it('waits for `initialDelay`', async () => {
     await fleet.start([fleet.defineJob(Cron('0 1 * * *', { ...UTC, initialDelay: MINUTE }), { catchUp })]);
     await fleet.advance(MINUTE - 1);
-    expect(fleet.runs).toEqual([]);
+    // `@nestjs/schedule` 4 has no such option.
+    expect(fleet.runs).toEqual(IS_NESTJS_10 ? ['05T01:00:00'] : []);
     await fleet.advance(SECOND);
     expect(fleet.runs).toEqual(['05T01:00:00']);
   });
