@@ -112,34 +112,34 @@ describe('Kafka, in a group without committed offsets', () => {
   }
 
   if (IS_NESTJS_10) {
-  it('commits no starting offsets on NestJS 10', async () => {
-    await current.fleet.locks.using('order:busy', async () => {
-      await startWaiting({});
-      expect(await getCommitted()).toBe(0);
+    it('commits no starting offsets on NestJS 10', async () => {
+      await current.fleet.locks.using('order:busy', async () => {
+        await startWaiting({});
+        expect(await getCommitted()).toBe(0);
+      });
     });
-  });
   } else {
-  it.each([
-    ['a shutdown', {}, () => current.fleet.stop('SIGTERM').then(() => start({}, 1, {}))],
-    ['a rebalance', { wait: '2m' }, () => start({}, 1, {})],
-    [
-      'a restart of the consumer',
-      { wait: 0 },
-      () =>
-        current.fleet.waitUntil('a restart', () =>
-          current.fleet.get('log').some(({ text }) => text.includes('Restarting')),
-        ),
-    ],
-  ])('keeps the waiting messages of all partitions across %s', async (_name, lock, interrupt) => {
-    const { fleet } = current;
-    await fleet.locks.using('order:busy', async () => {
-      await startWaiting({ lock });
-      await interrupt();
+    it.each([
+      ['a shutdown', {}, () => current.fleet.stop('SIGTERM').then(() => start({}, 1, {}))],
+      ['a rebalance', { wait: '2m' }, () => start({}, 1, {})],
+      [
+        'a restart of the consumer',
+        { wait: 0 },
+        () =>
+          current.fleet.waitUntil('a restart', () =>
+            current.fleet.get('log').some(({ text }) => text.includes('Restarting')),
+          ),
+      ],
+    ])('keeps the waiting messages of all partitions across %s', async (_name, lock, interrupt) => {
+      const { fleet } = current;
+      await fleet.locks.using('order:busy', async () => {
+        await startWaiting({ lock });
+        await interrupt();
+      });
+      expect(await finish(7)).toEqual(allProcessed(5));
+      expect(fleet.get('processed').filter(({ id }) => id < FIRST_ID)).toEqual([]);
     });
-    expect(await finish(7)).toEqual(allProcessed(5));
-    expect(fleet.get('processed').filter(({ id }) => id < FIRST_ID)).toEqual([]);
-  });
-}
+  }
 
   it('leaves the offsets to an application that has turned off autoCommit', async () => {
     await current.fleet.locks.using('order:busy', async () => {

@@ -64,7 +64,11 @@ async function send(messages: readonly Order[]): Promise<void> {
 }
 
 const busy = (count: number, workMs = 0) => orders(count, () => ({ order: 'busy', workMs }));
-const logLines = (): string[] => current.fleet.get('log').map(({ text }) => text).filter((text) => !isNestJs10StartupLine(text));
+const logLines = (): string[] =>
+  current.fleet
+    .get('log')
+    .map(({ text }) => text)
+    .filter((text) => !isNestJs10StartupLine(text));
 
 describe('events that cannot be redelivered', () => {
   it.each(['@Locked', '@UseLock'] as const)('processes 5,000 NATS events for one key: %s', async (decorator) => {

@@ -91,7 +91,9 @@ describe.each(OBSERVABLE_FORMS)('RabbitMQ and the Observable of a handler: %s', 
       expect(await fleet.locks.tryAcquire('order:busy')).toBeUndefined();
       fleet.resume();
       // NestJS 11 has no `gracefulShutdown`. It closes the channel at once, which returns the message to its queue.
-      const outcome = IS_BEFORE_NESTJS_12 ? { ...allProcessed(0), ...EMPTY, queued: 1 } : { ...allProcessed(1), ...EMPTY };
+      const outcome = IS_BEFORE_NESTJS_12
+        ? { ...allProcessed(0), ...EMPTY, queued: 1 }
+        : { ...allProcessed(1), ...EMPTY };
       expect(await finished).toEqual(outcome);
       await expectReplies(IS_BEFORE_NESTJS_12 ? {} : { 0: 0 });
     });

@@ -72,43 +72,43 @@ describe.each(['3d77914', 'present'])(
 
 describe('a message is never settled twice', () => {
   if (IS_NESTJS_10) {
-  it('applies a late nack on NestJS 10, where the package requeues nothing', async () => {
-    const { fleet } = current;
-    await fleet.start(consumer({ lock, ownLogic: 'delayed nack in a filter', settleDelayMs: 2_000 }), 1);
-    await fleet.locks.acquire('order:busy');
-    await send(busy);
-    await rabbit.waitForDeadLetters(5);
-    await expectOpenChannel();
-    expect(await finish()).toEqual({ ...allProcessed(5), dropped: 5, queued: 0, deadLettered: 5 });
-  });
-  } else {
-  it('ignores a nack that comes after the message was requeued', async () => {
-    const { fleet } = current;
-    await fleet.start(consumer({ lock, ownLogic: 'delayed nack in a filter', settleDelayMs: 2_000 }), 1);
-    await fleet.locks.using('order:busy', async () => {
+    it('applies a late nack on NestJS 10, where the package requeues nothing', async () => {
+      const { fleet } = current;
+      await fleet.start(consumer({ lock, ownLogic: 'delayed nack in a filter', settleDelayMs: 2_000 }), 1);
+      await fleet.locks.acquire('order:busy');
       await send(busy);
-      await fleet.waitFor('refused', 5);
+      await rabbit.waitForDeadLetters(5);
+      await expectOpenChannel();
+      expect(await finish()).toEqual({ ...allProcessed(5), dropped: 5, queued: 0, deadLettered: 5 });
     });
-    await Promise.all([fleet.waitFor('processed', 5), fleet.waitFor('settled', 5)]);
-    await expectOpenChannel();
-    expect(await finish()).toEqual({ ...allProcessed(10), queued: 0, deadLettered: 0 });
-  });
+  } else {
+    it('ignores a nack that comes after the message was requeued', async () => {
+      const { fleet } = current;
+      await fleet.start(consumer({ lock, ownLogic: 'delayed nack in a filter', settleDelayMs: 2_000 }), 1);
+      await fleet.locks.using('order:busy', async () => {
+        await send(busy);
+        await fleet.waitFor('refused', 5);
+      });
+      await Promise.all([fleet.waitFor('processed', 5), fleet.waitFor('settled', 5)]);
+      await expectOpenChannel();
+      expect(await finish()).toEqual({ ...allProcessed(10), queued: 0, deadLettered: 0 });
+    });
 
-  it('applies a late ack(message, true) to the earlier messages only', async () => {
-    const { fleet } = current;
-    await fleet.start(consumer({ lock, ownLogic: 'delayed batch ack in a filter', settleDelayMs: 2_000 }), 1);
-    await fleet.locks.using('order:busy', async () => {
-      await send([
-        { id: 0, order: 'free', ack: 'none' },
-        { id: 1, order: 'busy' },
-      ]);
-      await fleet.waitFor('refused', 1);
+    it('applies a late ack(message, true) to the earlier messages only', async () => {
+      const { fleet } = current;
+      await fleet.start(consumer({ lock, ownLogic: 'delayed batch ack in a filter', settleDelayMs: 2_000 }), 1);
+      await fleet.locks.using('order:busy', async () => {
+        await send([
+          { id: 0, order: 'free', ack: 'none' },
+          { id: 1, order: 'busy' },
+        ]);
+        await fleet.waitFor('refused', 1);
+      });
+      await Promise.all([fleet.waitFor('processed', 2), fleet.waitFor('settled', 1)]);
+      await expectOpenChannel();
+      expect(await finish()).toEqual({ ...allProcessed(7), queued: 0, deadLettered: 0 });
     });
-    await Promise.all([fleet.waitFor('processed', 2), fleet.waitFor('settled', 1)]);
-    await expectOpenChannel();
-    expect(await finish()).toEqual({ ...allProcessed(7), queued: 0, deadLettered: 0 });
-  });
-}
+  }
 
   it('does not requeue a refused message that ack(message, true) of a later message has covered', async () => {
     const { fleet } = current;

@@ -181,27 +181,27 @@ describe('a BullMQ worker during the wait for running calls', () => {
   });
 
   if (IS_NESTJS_10) {
-it('delays other modules on NestJS 10 until a job that outlasts shutdown.drain has ended', async () => {
-    const { app, events, gate } = await start({ drain: 100 });
-    await queue.add('endless', {});
-    await gate.entered;
-    const lease = await app.get(LockService).acquire('manual');
-    const closed = app.close();
-    await once(lease.signal, 'abort');
-    expect(events).toEqual([]);
-    gate.open();
-    await closed;
-    expect(events).toEqual(['database closes']);
-  });
-} else {
-  it('lets other modules shut down if a job outlasts shutdown.drain', async () => {
-    const { app, events, gate } = await start({ drain: 100 });
-    await queue.add('endless', {});
-    await gate.entered;
-    await app.close();
-    expect(events[0]).toBe('database closes');
-  });
-}
+    it('delays other modules on NestJS 10 until a job that outlasts shutdown.drain has ended', async () => {
+      const { app, events, gate } = await start({ drain: 100 });
+      await queue.add('endless', {});
+      await gate.entered;
+      const lease = await app.get(LockService).acquire('manual');
+      const closed = app.close();
+      await once(lease.signal, 'abort');
+      expect(events).toEqual([]);
+      gate.open();
+      await closed;
+      expect(events).toEqual(['database closes']);
+    });
+  } else {
+    it('lets other modules shut down if a job outlasts shutdown.drain', async () => {
+      const { app, events, gate } = await start({ drain: 100 });
+      await queue.add('endless', {});
+      await gate.entered;
+      await app.close();
+      expect(events[0]).toBe('database closes');
+    });
+  }
 
   it('lets the application abandon such a job with close(true)', async () => {
     const { app, events, gate, worker } = await start({ drain: 100 }, { forcesClose: true });

@@ -96,7 +96,9 @@ describe('a missing internal of NestJS', () => {
       for (const server of servers) if (member in server) remove(server, member);
       for (const server of servers) await addServer(server);
       // NestJS 10 does not list its servers, so they are neither tracked nor checked.
-      expect(warnings).toEqual(IS_NESTJS_10 ? [] : [expect.stringMatching(`\`ServerKafka.${member}\`.* fromBeginning`)]);
+      expect(warnings).toEqual(
+        IS_NESTJS_10 ? [] : [expect.stringMatching(`\`ServerKafka.${member}\`.* fromBeginning`)],
+      );
     },
   );
 

@@ -124,7 +124,7 @@ describe('GraphQL', () => {
     };
     // Later versions replace the code of every HttpException.
     const originalError = { code: 'LOCK_BUSY', message: busy.message, statusCode: 409 };
-    const extensions = /^(13\.|14\.0\.)/.test(version)
+    const extensions = /^(1[23]\.|14\.0\.)/.test(version)
       ? busy.extensions
       : { code: 'INTERNAL_SERVER_ERROR', status: 409, originalError };
     expect(body).toEqual({ data: null, errors: [{ ...busy, message, extensions }] });

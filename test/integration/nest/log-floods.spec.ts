@@ -114,6 +114,6 @@ describe('many failures of one kind', () => {
 
   it("logs each of the application's own errors", async () => {
     for (const id of IDS) await send('broken', id);
-    expect(getLines()).toEqual(IDS.map((id) => ({ level: 'error', entry: new Error(id) })));
+    expect(getLines()).toEqual(IDS.map((id) => ({ level: 'error', entry: IS_NESTJS_10 ? id : new Error(id) })));
   });
 });

@@ -52,23 +52,23 @@ async function callBusyKey(locks: LockService, whileWaiting: () => unknown = () 
 
 describe('shutdown.wait and the transport of a microservice', () => {
   if (IS_NESTJS_10) {
-  it('does not limit the waits that keep the transport open at app.close() on NestJS 10', async () => {
-    const { app, strategy, locks } = await startStandalone();
-    strategy.handler = callBusyKey(locks);
-    await app.close();
-    expect(await strategy.handler).toBe('ran');
-  });
+    it('does not limit the waits that keep the transport open at app.close() on NestJS 10', async () => {
+      const { app, strategy, locks } = await startStandalone();
+      strategy.handler = callBusyKey(locks);
+      await app.close();
+      expect(await strategy.handler).toBe('ran');
+    });
   } else {
-  it('limits the waits that keep the transport open at app.close()', async () => {
-    const { app, strategy, locks } = await startStandalone();
-    const lease = await locks.acquire('busy');
-    strategy.handler = getResultOrCode(() => locks.using('busy', { wait: '10m' }, () => 'ran'));
-    const closed = app.close();
-    expect(await strategy.handler).toBe('LOCK_TIMEOUT');
-    await lease.release();
-    await closed;
-  });
-}
+    it('limits the waits that keep the transport open at app.close()', async () => {
+      const { app, strategy, locks } = await startStandalone();
+      const lease = await locks.acquire('busy');
+      strategy.handler = getResultOrCode(() => locks.using('busy', { wait: '10m' }, () => 'ran'));
+      const closed = app.close();
+      expect(await strategy.handler).toBe('LOCK_TIMEOUT');
+      await lease.release();
+      await closed;
+    });
+  }
 
   it('limits no later wait if only the transport was closed', async () => {
     const { app, strategy, locks } = await startStandalone();

@@ -141,26 +141,28 @@ describe.each([
   });
 
   if (closesBeforeHooks) {
-it('is followed on NestJS 10 by the wait for a lease from acquire()', async () => {
-    const { app, events, locks } = await start({ drain: '1m' });
-    const lease = await locks.acquire('manual');
-    const released = sleep(50).then(() => events.push('lease ends')).then(() => lease.release());
-    await Promise.all([released, app.close()]);
-    expect(events).toEqual(['lease ends', 'database closes']);
-  });
-} else {
-  it('includes neither a lease from acquire() nor a later call', async () => {
-    const { app, events, locks } = await start({ drain: '1m' });
-    const lease = await locks.acquire('manual');
-    const closed = app.close();
-    const untilDatabaseCloses = () => pollUntil('the database closes', () => Promise.resolve(events.length > 0));
-    const later = locks.using('early', () => sleep(50)).then(() => locks.using('later', untilDatabaseCloses));
-    await later;
-    expect(lease.state).toBe('held');
-    await lease.release();
-    await closed;
-  });
-}
+    it('is followed on NestJS 10 by the wait for a lease from acquire()', async () => {
+      const { app, events, locks } = await start({ drain: '1m' });
+      const lease = await locks.acquire('manual');
+      const released = sleep(50)
+        .then(() => events.push('lease ends'))
+        .then(() => lease.release());
+      await Promise.all([released, app.close()]);
+      expect(events).toEqual(['lease ends', 'database closes']);
+    });
+  } else {
+    it('includes neither a lease from acquire() nor a later call', async () => {
+      const { app, events, locks } = await start({ drain: '1m' });
+      const lease = await locks.acquire('manual');
+      const closed = app.close();
+      const untilDatabaseCloses = () => pollUntil('the database closes', () => Promise.resolve(events.length > 0));
+      const later = locks.using('early', () => sleep(50)).then(() => locks.using('later', untilDatabaseCloses));
+      await later;
+      expect(lease.state).toBe('held');
+      await lease.release();
+      await closed;
+    });
+  }
 
   it('revokes a call after shutdown.drain, and lets other modules acquire without a second drain', async () => {
     const drainMs = 500;

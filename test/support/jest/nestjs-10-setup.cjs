@@ -5,3 +5,6 @@ Object.defineProperty(ModuleTokenFactory.prototype, 'logger', {
   get: () => ({ warn: () => undefined }),
   set: () => undefined,
 });
+
+// Its gRPC server calls a method that grpc-js has deprecated. See `allow-warnings.ts`.
+globalThis.allowedWarnings.push(/^DeprecationWarning Calling start\(\) is no longer necessary/);

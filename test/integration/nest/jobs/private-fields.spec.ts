@@ -48,7 +48,10 @@ const CRON_JOB_CHANGES: [string, (cronJob: CronJob) => unknown][] = [
   ['a parsed field is missing', (cronJob) => replaceHourField(cronJob, undefined)],
   ['a parsed field is a Set', (cronJob) => replaceHourField(cronJob, new Set([3]))],
   ['a parsed field is an array', (cronJob) => replaceHourField(cronJob, [3])],
-  ['`isActive` is missing', (cronJob) => Object.defineProperty(cronJob, IS_NESTJS_10 ? 'running' : 'isActive', { value: undefined })],
+  [
+    '`isActive` is missing',
+    (cronJob) => Object.defineProperty(cronJob, IS_NESTJS_10 ? 'running' : 'isActive', { value: undefined }),
+  ],
 ];
 
 describe('a job whose timer cannot be read', () => {

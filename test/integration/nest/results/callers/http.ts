@@ -19,7 +19,9 @@ const HTTP_KINDS: readonly ResultKind[] = [
   'pipe(res)',
 ];
 /** NestJS 11 serializes these as JSON. */
-const STREAMED_KINDS: readonly ResultKind[] = IS_BEFORE_NESTJS_12 ? [] : ['Node stream', 'web stream', 'async generator'];
+const STREAMED_KINDS: readonly ResultKind[] = IS_BEFORE_NESTJS_12
+  ? []
+  : ['Node stream', 'web stream', 'async generator'];
 
 const injectResponse: MethodDecorator = (target, property) => Res()(target, property, 0);
 
