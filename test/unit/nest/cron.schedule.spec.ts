@@ -3,6 +3,7 @@ import { CronTime } from 'cron';
 import { currentTick, LockOptionsError } from '../../../lib/core/index.js';
 import { createCronSchedule } from '../../../lib/nest/schedule/cron.schedule.js';
 import { Fixture } from '../../support/core/fixture.js';
+import { IS_NESTJS_10 } from '../../support/nestjs-version.js';
 
 const HOUR = 3_600_000;
 const utc = (text: string): number => Date.parse(`${text}Z`);
@@ -50,7 +51,8 @@ describe('createCronSchedule', () => {
   test.each([
     ['0 3 * * *', AUTUMN, ['02:00']],
     ['30 2 * * *', AUTUMN, ['00:30']],
-    ['0 * * * *', AUTUMN, ['23:00', '00:00', '01:00', '02:00', '03:00']],
+    // The `cron` of `@nestjs/schedule` 4 does not fire in the repeated hour.
+    ['0 * * * *', AUTUMN, ['23:00', '00:00', ...(IS_NESTJS_10 ? [] : ['01:00']), '02:00', '03:00']],
     ['0 3 * * *', SPRING, ['01:00']],
     ['30 2 * * *', SPRING, ['01:00']],
     ['0 * * * *', SPRING, ['23:00', '00:00', '01:00', '02:00', '03:00']],
