@@ -60,7 +60,10 @@ export class Application {
       this.#importModule("{ ReportsModule } from './reports/reports.module.js'", 'ReportsModule');
     }
     if (!this.#recipe.typeorm) return;
-    this.#copyModule('with-typeorm', 'stock');
+    // The starter of NestJS 10 lacks `esModuleInterop`, so a default import of libsql would be undefined.
+    const adaptDriverImport = (text) =>
+      this.#recipe.cli === 10 ? text.replace('import libsql', 'import * as libsql') : text;
+    this.#copyModule('with-typeorm', 'stock', adaptDriverImport);
     this.#importModule("{ StockModule } from './stock/stock.module.js'", 'StockModule');
   }
 

@@ -22,7 +22,8 @@ let log: string[] = [];
 
 /** Creates an interceptor that imitates a transaction with a slow commit. It logs `name` when it commits. */
 function createTransactionInterceptor(name: string): Type<NestInterceptor> {
-  return class implements NestInterceptor {
+  // NestJS 10 ignores an interceptor class without a name.
+  return class TransactionInterceptor implements NestInterceptor {
     intercept(_context: ExecutionContext, next: CallHandler): Observable<unknown> {
       const commit = async (result: unknown) => {
         for (let i = 0; i < 5; i++) await setImmediate();

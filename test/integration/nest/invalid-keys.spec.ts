@@ -1,14 +1,6 @@
 import type { Server } from 'node:http';
 import { jest } from '@jest/globals';
-import {
-  Body,
-  Controller,
-  type ExecutionContext,
-  type INestApplication,
-  Logger,
-  ParseDatePipe,
-  Post,
-} from '@nestjs/common';
+import { Body, Controller, type ExecutionContext, type INestApplication, Logger, Post } from '@nestjs/common';
 import request from 'supertest';
 import { currentLease, Locked, UseLock } from 'nestjs-locked';
 import { serve } from '../../support/nest/application.js';
@@ -23,7 +15,7 @@ const getSkuKeys = ({ items }: Cart) => items.map(({ id }) => `sku:${id as strin
 class Orders {
   @Post('day')
   @Locked('day:<day>')
-  day(@Body('day', new ParseDatePipe()) day: Date): Promise<string> {
+  day(@Body('day', { transform: (text: string) => new Date(text) }) day: Date): Promise<string> {
     return Promise.resolve(day.toISOString());
   }
 

@@ -6,6 +6,7 @@ import { Observable, Subject } from 'rxjs';
 import { DataSource } from 'typeorm';
 import { Locked, LockModule, memory, UseLock } from 'nestjs-locked';
 import { sqliteDriver } from '../../support/clients/sqlite-engines.js';
+import { isNestJs10StartupLine } from '../../support/nestjs-version.js';
 
 interface StartupWarning {
   readonly id: string;
@@ -26,7 +27,8 @@ async function boot(...controllers: Type[]): Promise<StartupWarning[]> {
   await app.init();
   await app.close();
   const warnings = emit.mock.calls.map(([warning]) => warning as unknown as StartupWarning);
-  expect(log.mock.calls).toEqual(warnings.map(({ message }) => [message]));
+  const logged = log.mock.calls.filter(([line]) => !isNestJs10StartupLine(line));
+  expect(logged).toEqual(warnings.map(({ message }) => [message]));
   return warnings.map(({ id, unsafe, message }) => ({ id, unsafe, message }));
 }
 

@@ -70,7 +70,7 @@ describe('an application whose locks use the connection of MongooseModule', () =
     await app.get(LockService).acquire('manual');
     await app.close();
     // On NestJS 10, the locks close before the connection, whatever the order of the imports.
-    if (IS_NESTJS_10) expect(logs).toEqual([]);
+    if (IS_NESTJS_10) expect(logs).toEqual([expect.stringContaining('(reason: shutdown)')]);
     else expect(logs).toContainEqual(expect.stringContaining('A lock may stay held until its lease expires'));
   });
 });

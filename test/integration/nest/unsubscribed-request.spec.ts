@@ -5,6 +5,7 @@ import { defer, lastValueFrom, type Observable } from 'rxjs';
 import { Locked, LockService } from 'nestjs-locked';
 import { Gate } from '../../support/gate.js';
 import { serve } from '../../support/nest/application.js';
+import { IS_NESTJS_10 } from '../../support/nestjs-version.js';
 
 /** Imitates a remote call, which unsubscribing does not stop. */
 let charge: Gate;
@@ -48,6 +49,11 @@ describe('an HTTP client that disconnects during a remote call', () => {
 
   it('frees the key of a handler that returns the Observable', async () => {
     await disconnectDuringCharge('returns');
+    if (IS_NESTJS_10) {
+      // It does not unsubscribe, so the key stays locked until the Observable ends.
+      expect(await app.get(LockService).tryAcquire('order', { wait: 100 })).toBeUndefined();
+      charge.open();
+    }
     expect(await app.get(LockService).using('order', () => 'taken')).toBe('taken');
   });
 

@@ -3,7 +3,7 @@ const { ModuleTokenFactory } = require('@nestjs/core/injector/module-token-facto
 
 Object.defineProperty(ModuleTokenFactory.prototype, 'logger', {
   get: () => ({ warn: () => undefined }),
-  set: () => undefined,
+  set() {},
 });
 
 // Its gRPC server calls a method that grpc-js has deprecated. See `allow-warnings.ts`.

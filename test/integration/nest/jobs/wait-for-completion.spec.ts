@@ -2,6 +2,7 @@ import { Global, Module } from '@nestjs/common';
 import { Cron, ScheduleModule } from '@nestjs/schedule';
 import { Test } from '@nestjs/testing';
 import { Locked, Locker, LockModule } from 'nestjs-locked';
+import { IS_NESTJS_10 } from '../../../support/nestjs-version.js';
 import { SECOND, useFleet } from './fleet.js';
 
 const fleet = useFleet();
@@ -29,6 +30,8 @@ describe('a cron job with `waitForCompletion` that waits for a lock', () => {
     const timeoutsInTime = timeouts;
     await Promise.all([closing, holder.close({ drain: 0 }), fleet.advance(SECOND)]);
     expect(timeoutsInTime).toBe(1);
+    // `@nestjs/schedule` 4 has no such option, and its timers still fire while running calls finish.
+    expect(fleet.errors.splice(0)).toMatchObject(IS_NESTJS_10 ? [{ code: 'LOCK_SHUTDOWN' }] : []);
   });
 });
 

@@ -6,8 +6,12 @@ import type { Provider } from '@nestjs/common';
 import { allowWarnings } from '../../../support/allow-warnings.js';
 import { boot } from '../../../support/nest/application.js';
 import { LocksModule, LocksStorage } from '../../../support/nestjs-locks/index.js';
+import { IS_NESTJS_10 } from '../../../support/nestjs-version.js';
 
-allowWarnings(/\[ExceptionHandler\] LockOptionsError/);
+allowWarnings(
+  /\[ExceptionHandler\] LockOptionsError/,
+  ...(IS_NESTJS_10 ? [/\[ExceptionHandler\] Option `backend`/, /^LockOptionsError/] : []),
+);
 
 /** Starts an application with a stand-in for the LocksModule of `@nestjs/locks`, written from its documentation. */
 const start = (options?: LockModuleOptions, lockedStore: Provider = LockedStore) =>
