@@ -1,4 +1,3 @@
-import type { AddressInfo, Server } from 'node:net';
 import { jest } from '@jest/globals';
 import { Controller, Get, Injectable, Scope } from '@nestjs/common';
 import { ClientProxyFactory, EventPattern, Transport } from '@nestjs/microservices';
@@ -17,6 +16,7 @@ import { lastValueFrom } from 'rxjs';
 import { PresetRule } from '../../../../lib/nest/metadata/preset.rule.js';
 import { callWhileHeldAndFree, until } from '../../../support/nest/application.js';
 import { subscribeTo } from '../../../support/subscribe-to.js';
+import { getTcpPort } from '../../../support/nest/tcp-port.js';
 import { Carts, HangingJob, NO_WAIT, Orders, useApplications } from './fixtures.js';
 
 const { start, startModule } = useApplications();
@@ -127,7 +127,7 @@ describe('a preset applies', () => {
     const host = '127.0.0.1';
     const consumer = app.connectMicroservice({ transport: Transport.TCP, options: { host, port: 0 } });
     await app.startAllMicroservices();
-    const { port } = consumer.unwrap<Server>().address() as AddressInfo;
+    const port = getTcpPort(consumer);
     const client = ClientProxyFactory.create({ transport: Transport.TCP, options: { host, port } });
     const held = await app.get(LockService).acquire('order');
     const dropped: unknown[] = [];
