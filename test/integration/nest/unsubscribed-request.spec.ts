@@ -51,7 +51,7 @@ describe('an HTTP client that disconnects during a remote call', () => {
     await disconnectDuringCharge('returns');
     if (IS_NESTJS_10) {
       // It does not unsubscribe, so the key stays locked until the Observable ends.
-      expect(await app.get(LockService).tryAcquire('order', { wait: 100 })).toBeUndefined();
+      expect(await app.get(LockService).tryAcquire('order')).toBeUndefined();
       charge.open();
     }
     expect(await app.get(LockService).using('order', () => 'taken')).toBe('taken');
