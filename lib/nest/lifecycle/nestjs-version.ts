@@ -15,6 +15,9 @@ export const NESTJS = {
   /** NestJS 10 shuts modules down in their starting order, and gives global modules no special position. */
   shutsDownInReverse: !IS_BEFORE_11,
 
+  /** NestJS 10 replaces the providers of a running module when a lazily loaded module imports it. */
+  recreatesLazyImports: IS_BEFORE_11,
+
   /** The pattern that matches the rest of a route's path. */
   routeWildcard: IS_BEFORE_11 ? '(.*)' : '{*path}',
 } as const;

@@ -2,9 +2,11 @@ import { Controller, Scope } from '@nestjs/common';
 import { OnEvent } from '@nestjs/event-emitter';
 import { EventPattern, MessagePattern } from '@nestjs/microservices';
 import { Locked, type LockModuleOptions, LockOptionsError, UseLock } from 'nestjs-locked';
+import { IS_NESTJS_10, NO_SERVER_LIST } from '../../../support/nestjs-version.js';
 import { Carts, HangingJob, NO_WAIT, Orders, useApplications } from './fixtures.js';
 
 const { start, warnings } = useApplications();
+const VERSION_WARNINGS: unknown[] = IS_NESTJS_10 ? [expect.stringMatching(NO_SERVER_LIST)] : [];
 
 describe('an unknown preset', () => {
   class Subclass extends Orders {}
@@ -104,12 +106,15 @@ describe('event handlers', () => {
 
   it('cause one warning if they take wait from a preset, and start under strict', async () => {
     await start({ ...NO_WAIT, strict: true }, { controllers: [Consumer] });
-    expect(warnings).toEqual([expect.stringContaining('These event handlers take `wait` from a preset')]);
+    expect(warnings).toEqual([
+      expect.stringContaining('These event handlers take `wait` from a preset'),
+      ...VERSION_WARNINGS,
+    ]);
     expect(String(warnings[0]).match(/(?<=Consumer\.)\w+/g)).toEqual(['onPaid', 'onSent', 'onLocal']);
   });
 
   it('cause no warning if the preset has no wait', async () => {
     await start({ wait: '1s', presets: { checkout: { maxHold: '1s' } } }, { controllers: [Consumer] });
-    expect(warnings).toEqual([]);
+    expect(warnings).toEqual(VERSION_WARNINGS);
   });
 });
