@@ -1,4 +1,4 @@
-import { Injectable, type OnApplicationBootstrap } from '@nestjs/common';
+import { Injectable, type OnModuleInit } from '@nestjs/common';
 import { DiscoveryService, ModulesContainer } from '@nestjs/core';
 import { LockerRegistry } from '../service/locker.registry.js';
 import { logWarning } from '../service/log-warning.js';
@@ -9,7 +9,7 @@ const applications = new WeakSet<ModulesContainer>();
 
 /** The Lockers of the application, and their shutdown. */
 @Injectable()
-export class ApplicationLocks implements OnApplicationBootstrap {
+export class ApplicationLocks implements OnModuleInit {
   readonly lockers = new LockerRegistry();
   readonly shutdown: ShutdownSequence;
 
@@ -24,7 +24,7 @@ export class ApplicationLocks implements OnApplicationBootstrap {
     applications.add(modules);
   }
 
-  async onApplicationBootstrap(): Promise<void> {
-    await this.lockers.markStarted();
+  onModuleInit(): void {
+    this.lockers.markStarted();
   }
 }

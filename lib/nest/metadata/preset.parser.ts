@@ -23,9 +23,13 @@ function parsePreset(path: string, preset: unknown): PresetTimes {
   assertDefined(path, preset);
   assertRecord(path, preset, "{ maxHold: '30s' }");
   assertKnownOptions(preset, PRESET_OPTIONS, path);
-  assertValidTimes(path, preset);
+  // The getters of a configuration class are inherited.
+  const entries = PRESET_OPTIONS.filter((option) => option in preset).map(
+    (option) => [option, preset[option]] as const,
+  );
+  assertValidTimes(path, Object.fromEntries(entries));
   const times: Record<string, number | false> = {};
-  for (const [option, value] of Object.entries(preset)) {
+  for (const [option, value] of entries) {
     assertDefined(`${path}.${option}`, value);
     times[option] = value === false ? value : parseDuration(option, value);
   }

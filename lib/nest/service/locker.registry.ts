@@ -51,16 +51,22 @@ interface Entry extends BackendConfig {
  */
 export class LockerRegistry {
   readonly #entries: Entry[] = [];
-  #inUse: readonly Locker[] = [];
+  readonly #provided = new Set<Locker>();
+  #hasStarted = false;
 
-  /** Records that the application has started with the Lockers that are open now. */
-  async markStarted(): Promise<void> {
-    this.#inUse = await this.all();
+  /** Records that NestJS has created the application's modules, so that every later import is a lazy one. */
+  markStarted(): void {
+    this.#hasStarted = true;
+  }
+
+  /** Records the Lockers of an import that has succeeded. */
+  markProvided(lockers: Iterable<Locker>): void {
+    for (const locker of lockers) this.#provided.add(locker);
   }
 
   /** Whether the running application depends on this Locker. */
   isInUse(locker: Locker): boolean {
-    return this.#inUse.includes(locker);
+    return this.#hasStarted && this.#provided.has(locker);
   }
 
   /** Returns the Lockers that opened successfully. */

@@ -43,6 +43,7 @@ export async function openLockers(
     }
     await Promise.all([...lockers.values()].map((locker) => checkBackend(locker, () => locker.ping())));
     addPresets([...lockers.values()], presets);
+    registry.markProvided(lockers.values());
     return lockers;
   } catch (error) {
     // Startup has failed, so no shutdown hook will close these Lockers. Their connections would keep the process alive.

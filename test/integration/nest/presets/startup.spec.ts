@@ -2,6 +2,7 @@ import { Controller, Scope } from '@nestjs/common';
 import { OnEvent } from '@nestjs/event-emitter';
 import { EventPattern, MessagePattern } from '@nestjs/microservices';
 import { Locked, type LockModuleOptions, LockOptionsError, UseLock } from 'nestjs-locked';
+import { callWhileHeldAndFree } from '../../../support/nest/application.js';
 import { IS_NESTJS_10, NO_SERVER_LIST } from '../../../support/nestjs-version.js';
 import { Carts, HangingJob, NO_WAIT, Orders, useApplications } from './fixtures.js';
 
@@ -117,4 +118,14 @@ describe('event handlers', () => {
     await start({ wait: '1s', presets: { checkout: { maxHold: '1s' } } }, { controllers: [Consumer] });
     expect(warnings).toEqual(VERSION_WARNINGS);
   });
+});
+
+it("a preset has the values of its class's getters", async () => {
+  class CheckoutTimes {
+    get wait(): number {
+      return 0;
+    }
+  }
+  const app = await start({ wait: 10, presets: { checkout: new CheckoutTimes() } });
+  expect(await callWhileHeldAndFree(app, 'order', () => app.get(Orders).pay())).toEqual(['LOCK_BUSY', 'paid']);
 });
