@@ -5,13 +5,14 @@ import { trackRabbitServer } from '../messages/rabbitmq.js';
 import { trackEvents } from '../messages/replies.js';
 import { trackTcpServer } from '../messages/tcp.js';
 import { onRpcServer } from './rpc-servers.js';
-import { checkServerInternals } from './server.check.js';
+import { checkGrpcShutdown, checkServerInternals } from './server.check.js';
 
 /** Starts tracking the application's events, and its Kafka, RabbitMQ and TCP messages. */
 @Injectable()
 export class ApplicationMessages {
   constructor(modules: ModulesContainer) {
     onRpcServer(modules, (server) => {
+      checkGrpcShutdown(server);
       trackEvents(server);
       if (!checkServerInternals(server)) return;
       trackKafkaServer(server);

@@ -1,15 +1,20 @@
+import { logWarning } from '../service/log-warning.js';
 import { warnAboutMissingInternal } from './missing-internal.js';
 
-/** The members of a NestJS server that tell whether this package must track its messages. */
+/** The members of a NestJS server that the checks read. */
 interface Server {
   readonly transportId?: unknown;
   readonly noAck?: unknown;
   readonly options?: {
+    readonly gracefulShutdown?: unknown;
     readonly noAck?: unknown;
     readonly run?: { readonly autoCommit?: boolean };
     readonly subscribe?: { readonly fromBeginning?: boolean };
   };
 }
+
+/** `Transport.GRPC` */
+const GRPC_TRANSPORT_ID = 4;
 
 const BROKERS = [
   {
@@ -41,4 +46,14 @@ export function checkServerInternals(server: Server): boolean {
   if (!broker || missing === undefined) return true;
   if (broker.needsTracking(server)) warnAboutMissingInternal(`${broker.name}.${missing}`, broker.consequence);
   return false;
+}
+
+/** Warns about a gRPC server that cancels its calls at shutdown, unless the application has chosen that. */
+export function checkGrpcShutdown({ transportId, options }: Server): void {
+  if (transportId !== GRPC_TRANSPORT_ID || options?.gracefulShutdown !== undefined) return;
+  logWarning(
+    'The gRPC server cancels its running calls at shutdown. A client can then get an error for work that was done, and ' +
+      'a handler can stop between two locks. Set `gracefulShutdown: true` in the options of the transport, or `false` ' +
+      'to accept this.',
+  );
 }

@@ -83,7 +83,7 @@ describe('locks over gRPC', () => {
     const imports = [LockModule.forRoot({ backend: memory() })];
     const module = await Test.createTestingModule({ imports, controllers: [Orders], providers: [Service] }).compile();
     module.useLogger(false);
-    const options = { package: 'shop', packageDefinition, url };
+    const options = { package: 'shop', packageDefinition, url, gracefulShutdown: false };
     const service = module.createNestMicroservice<GrpcOptions>({ transport: Transport.GRPC, options });
     await service.listen();
     app = service;

@@ -86,7 +86,7 @@ beforeEach(async () => {
   const imports = [LockModule.forRoot({ backend: memory(), strict: true })];
   const module = await Test.createTestingModule({ imports, controllers: [ImportsController, OtherImports] }).compile();
   module.useLogger(false);
-  const options = { package: 'shop', packageDefinition, url };
+  const options = { package: 'shop', packageDefinition, url, gracefulShutdown: false };
   app = module.createNestMicroservice<GrpcOptions>({ transport: Transport.GRPC, options });
   await app.listen();
   locks = app.get(LockService);

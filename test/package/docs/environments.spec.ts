@@ -124,6 +124,15 @@ it.each(['memory', 'redis'])('takes the %s backend and the namespace from the en
   });
 });
 
+it('does not start with a misspelled environment', async () => {
+  process.env['APP_ENV'] = 'prodution';
+  // The module must start at once, or the failure of ConfigModule is an unhandled rejection.
+  const main = `${application}
+    import { NestFactory } from '@nestjs/core';
+    await NestFactory.createApplicationContext(AppModule, ${JSON.stringify(QUIET)});`;
+  await expect(importCode(main)).rejects.toThrow('APP_ENV must be one of');
+});
+
 describe('namespaces', () => {
   async function canLock(locks: LockService): Promise<boolean> {
     await using lease = await locks.tryAcquire('order:7');

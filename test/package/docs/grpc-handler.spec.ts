@@ -1,14 +1,19 @@
 // Runs the guide's gRPC handler, and its advice for forwarding an int64.
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { status } from '@grpc/grpc-js';
-import type { Type } from '@nestjs/common';
+import { jest } from '@jest/globals';
+import { Logger, type Type } from '@nestjs/common';
 import { LockModule, memory } from 'nestjs-locked';
+import { freePorts } from '../../support/free-ports.js';
 import { startGateway } from '../../support/gateway/gateway.js';
 import { createController, startWorker, type Worker } from '../../support/gateway/worker.js';
 import { readCodeBlocks } from '../../support/manual.js';
 import { callWhileHeldAndFree } from '../../support/nest/application.js';
 import { importCode, replacePassage } from './import-example.js';
 
-const [grpcHandler = ''] = await readCodeBlocks('docs/guides/environments.md', 'Lock a gRPC handler');
+const [grpcHandler = '', main = ''] = await readCodeBlocks('docs/guides/environments.md', 'Lock a gRPC handler');
 const tcpHandler = replacePassage(grpcHandler, "'Orders', 'Ship'", "'ship'").replaceAll('GrpcMethod', 'MessagePattern');
 
 /** Too large for a number. */
@@ -49,4 +54,27 @@ it('locks an int64 that a gateway forwards over TCP only if it is converted to a
   await expect(worker.ship({ id: long })).rejects.toMatchObject({ code: 'LOCK_KEY' });
   const forward = () => worker.ship({ id: String(long) });
   expect(await callWhileHeldAndFree(worker.app, KEY, forward)).toEqual(['LOCK_BUSY', SHIPPED]);
+});
+
+it("starts the page's worker without a warning", async () => {
+  const warn = jest.spyOn(Logger.prototype, 'warn');
+  const [port = 0] = await freePorts(1);
+  const folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-proto-'));
+  const proto = join(folder, 'shop.proto');
+  const definitions = grpcHandler.match(/(?<=\/\/ )(service|message) .*/g) ?? [];
+  try {
+    await writeFile(proto, `syntax = "proto3"; package shop; ${definitions.join(' ')}`);
+    await importCode(`${grpcHandler}
+      import { Logger, Module } from '@nestjs/common';
+      import { LockModule } from 'nestjs-locked';
+      Logger.overrideLogger(false);
+      @Module({ imports: [LockModule.forRoot({ backend: 'memory:' })], controllers: [ShipmentsController] })
+      class AppModule {}
+      ${replacePassage(main, "'shop.proto'", `${JSON.stringify(proto)}, url: '127.0.0.1:${port}'`)}
+      await worker.close();`);
+    expect(warn).not.toHaveBeenCalled();
+  } finally {
+    warn.mockRestore();
+    await rm(folder, { recursive: true });
+  }
 });

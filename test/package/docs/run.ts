@@ -4,7 +4,7 @@ import { LockModule, memory } from 'nestjs-locked';
 import ts from 'typescript';
 import { findContextFile, type Program, findTypeStub } from './program.js';
 
-const SERVERS = /redis|postgres|mysql|mariadb|zookeeper|mongo|cassandra/i;
+const SERVERS = /redis|postgres|mysql|mariadb|zookeeper|mongo|cassandra|protoPath/i;
 const IMPORTS = /^import (?!type )[^;]*'(?<module>[^']+)';$/gm;
 
 /** Whether a program needs neither a server nor a package that is not installed. */

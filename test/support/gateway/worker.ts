@@ -65,11 +65,15 @@ export function createController(ship: Ship): Type {
 }
 
 /** Starts a microservice that handles the pattern `ship`, or the gRPC method `Orders.Ship`. */
-export async function startWorker(transport: WorkerTransport, metadata: ModuleMetadata): Promise<Worker> {
+export async function startWorker(
+  transport: WorkerTransport,
+  metadata: ModuleMetadata,
+  grpcOptions: Partial<GrpcOptions['options']> = { gracefulShutdown: true },
+): Promise<Worker> {
   @Module(metadata)
   class WorkerModule {}
 
-  const { server, client, ship } = await createConnection(transport);
+  const { server, client, ship } = await createConnection(transport, grpcOptions);
   const app = await NestFactory.createMicroservice(WorkerModule, { ...server, logger: false, abortOnError: false });
   await app.listen();
   return {
@@ -82,14 +86,17 @@ export async function startWorker(transport: WorkerTransport, metadata: ModuleMe
   };
 }
 
-async function createConnection(transport: WorkerTransport): Promise<Connection> {
+async function createConnection(
+  transport: WorkerTransport,
+  grpcOptions: Partial<GrpcOptions['options']>,
+): Promise<Connection> {
   const [port = 0] = await freePorts(1);
   if (transport === 'gRPC') {
     const options = { package: 'shop', packageDefinition, url: `127.0.0.1:${port}` };
     const client = new ClientGrpcProxy(options);
     const orders = client.getService<{ ship(order: Order): Observable<unknown> }>('Orders');
     return {
-      server: { transport: Transport.GRPC, options },
+      server: { transport: Transport.GRPC, options: { ...grpcOptions, ...options } },
       client,
       ship: (order) => lastValueFrom(orders.ship(order)),
     };

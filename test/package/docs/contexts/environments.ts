@@ -1,9 +1,13 @@
+import { Module } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { LockModule } from 'nestjs-locked';
 
 export * from './busy-lost-unavailable.js';
 export { ConfigService } from '@nestjs/config';
 export { HttpAdapterHost } from '@nestjs/core';
+
+@Module({})
+export class AppModule {}
 
 export const app = (await Test.createTestingModule({}).compile()).createNestApplication();
 

@@ -66,7 +66,7 @@ export const grpc: Caller = {
     const app = await NestFactory.createMicroservice<GrpcOptions>(module, {
       ...APPLICATION_OPTIONS,
       transport: Transport.GRPC,
-      options: { package: 'shop', packageDefinition, url },
+      options: { package: 'shop', packageDefinition, url, gracefulShutdown: false },
     });
     await app.listen();
     const client = new AccountsClient(url, credentials.createInsecure()) as unknown as Accounts;
