@@ -97,8 +97,10 @@ describe('a lazily loaded module', () => {
   });
 
   it("fails to load with a conflicting preset, and leaves the application's locks working", async () => {
-    const app = await start(NO_WAIT);
-    const loading = app.get(LazyModuleLoader).load(() => createFeature(SHORT_WAIT));
+    // After this import on NestJS 10, a timer keeps the process alive for `drain` once the application has closed.
+    const shutdown = { drain: 0 };
+    const app = await start({ ...NO_WAIT, shutdown });
+    const loading = app.get(LazyModuleLoader).load(() => createFeature({ ...SHORT_WAIT, shutdown }));
     if (IS_NESTJS_10) {
       // There, the import shares nothing with the application.
       await loading;
