@@ -24,7 +24,19 @@ process.on('warning', ({ name, id }) => name === 'LockWarning' && report('warnin
 subscribe('nestjs-locked:refused', ({ code }) => report('refused', { code }));
 subscribe('nestjs-locked:dropped', ({ handler, error }) => report('dropped', { handler, code: error.code }));
 
-const settle = (context, method, ...options) => context.getChannelRef()[method](context.getMessage(), ...options);
+/** The RabbitMQ channel of the latest ack or nack. */
+let lastChannel;
+
+function settle(context, method, ...options) {
+  lastChannel = context.getChannelRef();
+  lastChannel[method](context.getMessage(), ...options);
+}
+
+// RabbitMQ handles the commands of a channel in order, so it replies after it has read the acks.
+void waitForCommand('flush')
+  .then(() => lastChannel?.checkQueue(config.options.queue))
+  .then(() => report('flushed'));
+
 const rpcContextOf = (host) => host.switchToRpc().getContext();
 
 function filter(onError) {

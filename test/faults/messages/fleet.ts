@@ -64,6 +64,8 @@ interface Events {
   closed: object;
   /** A Kafka consumer has finished its first fetch, so it has chosen its starting offsets. */
   fetched: object;
+  /** RabbitMQ has read the acks that a consumer sent before it received `flush` from the test. */
+  flushed: object;
   received: { id: number };
   paused: { id: number };
   failed: { id: number };
@@ -163,6 +165,16 @@ export class Fleet {
   /** Lets the Observables of the running consumers continue, now and from now on. */
   resume(): void {
     for (const child of this.running) child.send('resume');
+  }
+
+  /**
+   * Resolves when RabbitMQ has the acks of the running consumers. Call it once, before their shutdown on NestJS 10, which
+   * ends the process without waiting for its channel to close.
+   */
+  async flushAcks(): Promise<void> {
+    const expected = this.get('flushed').length + this.running.length;
+    for (const child of this.running) child.send('flush');
+    await this.waitFor('flushed', expected);
   }
 
   /** Signals the running consumers, or the first `count` of them, and resolves when they have exited. */

@@ -2,6 +2,7 @@
 import { jest } from '@jest/globals';
 import { ClientKafka } from '@nestjs/microservices';
 import { logLevel, Partitioners } from 'kafkajs';
+import { IS_BEFORE_NESTJS_12 } from '../../support/nestjs-version.js';
 import { allProcessed, type ConsumerConfig, OBSERVABLE_FORMS, type Order, orders, TEST_TIMEOUT_MS } from './fleet.js';
 import { useKafka } from './kafka.fixture.js';
 import { DECLINED, Requests } from './requests.js';
@@ -36,7 +37,8 @@ describe.each(OBSERVABLE_FORMS)('Kafka and the Observable of a handler: %s', (ob
 
     beforeEach(async () => {
       client = isRequest ? await connectClient() : undefined;
-      requests = client && new Requests(client, current.name);
+      // The manual's advice: before NestJS 12, a completion that follows the release can arrive as an extra `null`.
+      requests = client && new Requests(client, current.name, { firstValueOnly: IS_BEFORE_NESTJS_12 });
     });
     afterEach(() => client?.close());
 

@@ -1,6 +1,7 @@
 import { type Channel, type ChannelModel, connect } from 'amqplib';
 import type { Broker } from '../../support/brokers/broker.js';
 import { startRabbitMq } from '../../support/brokers/rabbitmq.js';
+import { IS_NESTJS_10 } from '../../support/nestjs-version.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { type ConsumerConfig, type Order, TEST_TIMEOUT_MS, useFleet } from './fleet.js';
 
@@ -63,6 +64,7 @@ export function useRabbitMq() {
 
     /** Shuts the consumers down, which returns their unacked messages to the queue, and counts what is left. */
     async finish() {
+      if (IS_NESTJS_10) await test.fleet.flushAcks();
       await test.fleet.stop('SIGTERM');
       await waitForNoConsumer();
       return { ...test.fleet.outcome(), queued: await count(test.name), deadLettered: await count(deadLetterQueue()) };

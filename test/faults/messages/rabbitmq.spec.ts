@@ -38,13 +38,12 @@ function testUndetectedManualAck(): void {
     await fleet.start(consumer({ lock }), 1);
     await fleet.locks.acquire('order:busy');
     // The second handler outlasts the delay after which the package would settle the first message.
-    // It does not ack, because an ack just before the shutdown of NestJS 10 can be lost.
     await send([
       { id: 0, ...(order && { order }) },
-      { id: 1, order: 'slow', workMs: 2_000, ack: 'none' },
+      { id: 1, order: 'slow', workMs: 2_000 },
     ]);
     await fleet.waitFor('processed', 1);
-    expect(await finish()).toEqual({ ...allProcessed(1), dropped, queued: 2, deadLettered: 0 });
+    expect(await finish()).toEqual({ ...allProcessed(1), dropped, queued: 1, deadLettered: 0 });
     expect(fleet.get('received')).toHaveLength(2);
   });
 

@@ -13,7 +13,7 @@ import { pollUntil } from '../../support/timing/poll-until.js';
 import type { ConsumerConfig, Fleet, Order } from './fleet.js';
 
 /** The prefetch count or concurrency of the transports that have one. */
-const WINDOW = 10;
+export const WINDOW = 10;
 
 /** The sending side of one queue, topic or subject. */
 export interface Sender {
