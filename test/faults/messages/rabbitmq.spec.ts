@@ -4,7 +4,7 @@ import { ClientProxyFactory, Transport } from '@nestjs/microservices';
 import { firstValueFrom } from 'rxjs';
 import { startFailingWorker } from '../../support/gateway/failures.js';
 import { getLocalResponses, getResponses, PLATFORMS } from '../../support/gateway/gateway.js';
-import { IS_NESTJS_10, isNestJs10StartupLine, NO_SERVER_LIST } from '../../support/nestjs-version.js';
+import { IS_BEFORE_NESTJS_12, IS_NESTJS_10, isNestJs10StartupLine, NO_SERVER_LIST } from '../../support/nestjs-version.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { IS_FULL_RUN } from '../../support/rounds.js';
 import { allProcessed, type ConsumerConfig, orders, TEST_TIMEOUT_MS } from './fleet.js';
@@ -177,8 +177,9 @@ describe('RabbitMQ with manual ack', () => {
       const finished = finish();
       await rabbit.waitForNoConsumer();
       await proxy.heal();
-      await fleet.waitFor('refused', 5);
       expect(await finished).toEqual({ ...allProcessed(0), queued: 5, deadLettered: 0 });
+      // NestJS 11 has no `gracefulShutdown`. Its channel is already closing, so the messages never reach the handler.
+      expect(fleet.get('refused')).toHaveLength(IS_BEFORE_NESTJS_12 ? 0 : 5);
     });
 
     it('processes each waiting message once after a reconnection', async () => {
