@@ -4,7 +4,12 @@ import { ClientProxyFactory, Transport } from '@nestjs/microservices';
 import { firstValueFrom } from 'rxjs';
 import { startFailingWorker } from '../../support/gateway/failures.js';
 import { getLocalResponses, getResponses, PLATFORMS } from '../../support/gateway/gateway.js';
-import { IS_BEFORE_NESTJS_12, IS_NESTJS_10, isNestJs10StartupLine, NO_SERVER_LIST } from '../../support/nestjs-version.js';
+import {
+  IS_BEFORE_NESTJS_12,
+  IS_NESTJS_10,
+  isNestJs10StartupLine,
+  NO_SERVER_LIST,
+} from '../../support/nestjs-version.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { IS_FULL_RUN } from '../../support/rounds.js';
 import { allProcessed, type ConsumerConfig, orders, TEST_TIMEOUT_MS } from './fleet.js';
