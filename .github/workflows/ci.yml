@@ -58,6 +58,7 @@ jobs:
       matrix:
         arguments:
           - --only nestjs-11
+          - --with nestjs-11,kafka test/faults/messages/
           - --only nestjs-10
           - --only mikro-orm-7 --with postgres,mariadb,mysql
           - --only mikro-orm-7.1 --with postgres

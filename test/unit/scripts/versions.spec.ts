@@ -57,6 +57,9 @@ describe('the specs of a version', () => {
   ])('include, for %s, each that contains %s', (name, pattern) => {
     const dependent = listSpecs(['.']).filter((spec) => pattern.test(readFileSync(spec, 'utf8')));
     expect(dependent).not.toEqual([]);
-    expect(listSpecs(VERSIONS[name]?.specs)).toEqual(expect.arrayContaining(dependent));
+    // The specs with brokers are slow, so they can have a job of their own.
+    const workflow = readFileSync('.github/workflows/ci.yml', 'utf8');
+    const inOwnJob = workflow.match(new RegExp(`(?<=--with ${name}\\S* )test/\\S+`, 'g')) ?? [];
+    expect(listSpecs([...(VERSIONS[name]?.specs ?? []), ...inOwnJob])).toEqual(expect.arrayContaining(dependent));
   });
 });
