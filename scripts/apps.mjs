@@ -61,7 +61,7 @@ function createCheck(name, folder, sources, redis) {
 await main(async () => {
   const names = selectApplications(process.argv.slice(2));
   await buildForTests();
-  const { startRedis } = await import(pathToFileURL(join(ROOT, 'dist/test/support/servers/redis-server.js')));
+  const { startRedis } = await import(pathToFileURL(join(ROOT, 'dist/harness/test/support/servers/redis-server.js')));
   const folder = mkdtempSync(join(tmpdir(), 'nestjs-locked-apps-'));
   const redis = await startRedis();
   const failures = [];

@@ -8,5 +8,5 @@ await main(async () => {
   // Verrou is not part of the default install.
   if (process.argv.includes('--compare')) install('tools/bench');
   await buildForTests();
-  return await run(process.execPath, ['dist/test/faults/harness/main.js', ...process.argv.slice(2)]);
+  return await run(process.execPath, ['dist/harness/test/faults/harness/main.js', ...process.argv.slice(2)]);
 });

@@ -57,7 +57,7 @@ describe('the packed tarball in a NestJS 11 application', () => {
     const env = { ...process.env, LOADS: loads };
     await runNode(['--import', recorder, 'node_modules/.bin/nestjs-locked', ...args], { cwd: packed.folder, env });
     const loaded = await readFile(loads, 'utf8');
-    expect(loaded).toContain('run.command.js');
+    expect(loaded).toContain('core.chunk.js');
     expect(loaded).not.toMatch(/@nestjs|rxjs|reflect-metadata/);
   }, 60_000);
 
@@ -71,9 +71,9 @@ describe('the packed tarball in a NestJS 11 application', () => {
   it('can be bundled, because its lazily loaded modules import no driver statically', async () => {
     const dist = join(packed.folder, 'node_modules/nestjs-locked/dist/lib');
     const lazyModules = await Promise.all(
-      ['backends/backend.loader.js', 'nest/service/data-source.registry.js'].map(async (file) => {
+      ['chunks/backend.loader.chunk.js', 'index.js'].map(async (file) => {
         const code = await readFile(join(dist, file), 'utf8');
-        return [...code.matchAll(/import\('(\.[^']+)'\)/g)].map(([, path = '']) => join(dist, dirname(file), path));
+        return [...code.matchAll(/import\("(\.[^"]+)"\)/g)].map(([, path = '']) => join(dist, dirname(file), path));
       }),
     );
     expect(lazyModules.flat().length).toBeGreaterThan(4);
@@ -83,7 +83,7 @@ describe('the packed tarball in a NestJS 11 application', () => {
   }, 60_000);
 
   it('compiles in the application and in its tests', async () => {
-    expect(await run(...TSC, 'nest-app.ts', 'checkout.test.ts')).toEqual({ code: 0, output: '' });
+    expect(await run(...TSC, 'nest-app.ts', 'checkout.test.ts', 'mocks.test.ts')).toEqual({ code: 0, output: '' });
   }, 60_000);
 
   it('serves a request through @Locked methods', async () => {
@@ -91,11 +91,11 @@ describe('the packed tarball in a NestJS 11 application', () => {
     expect({ code, output }).toEqual({ code: 0, output: '200 paid under order:42, audited under audit:42\n' });
   }, 60_000);
 
-  it("loads in the application's Jest, which only supports CommonJS", async () => {
+  it("loads in the application's Jest, which only supports CommonJS, and can be mocked there", async () => {
     // Remove the ES modules flag with which this repository runs Jest.
     const env = { ...process.env, NODE_OPTIONS: '' };
-    const jest = [resolve('node_modules/jest/bin/jest.js'), '--config', '{ "transform": {} }', 'checkout.test.js'];
+    const jest = [resolve('node_modules/jest/bin/jest.js'), '--config', '{ "transform": {} }', '.test.js'];
     const { code, output } = await runNode(jest, { cwd: packed.folder, env });
-    expect({ code, output }).toEqual({ code: 0, output: expect.stringContaining('2 passed') });
+    expect({ code, output }).toEqual({ code: 0, output: expect.stringContaining('5 passed') });
   }, 60_000);
 });

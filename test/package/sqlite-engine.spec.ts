@@ -7,7 +7,7 @@ import { nodeSqlite } from '../../lib/backends/sql/sqlite/engines/node-sqlite.en
 import { runNode } from '../support/processes/run-node.js';
 import { HAS_BETTER_SQLITE3 } from '../support/clients/sqlite-engines.js';
 
-const HIDE_PACKAGES = pathToFileURL(resolve('test/package/hide-packages.mjs')).href;
+const HIDE_PACKAGES = pathToFileURL(resolve('test/support/processes/hide-packages.mjs')).href;
 
 /** An application that acquires a lock in a SQLite file, and prints the native addons that were loaded. */
 const PROGRAM = `

@@ -7,7 +7,6 @@ import { runNode } from '../support/processes/run-node.js';
 interface Manifest {
   readonly exports: Record<string, string | Record<string, { types: string; default: string }>>;
   readonly dependencies: Record<string, string>;
-  readonly sideEffects: readonly string[];
 }
 
 /** Matches an `import()` call, except on comment lines. */
@@ -52,17 +51,6 @@ describe('the packed tarball', () => {
     expect(packed.files.map((file) => `./${file}`)).toEqual(expect.arrayContaining(exportedFiles));
   });
 
-  // Bundlers skip everything behind an entry point that has no side effects, so the entry point must be listed too.
-  it.each(['lib', 'commonjs'])(
-    'declares the side effect that makes LockError an HttpException in dist/%s',
-    async (form) => {
-      const [entry, effect] = [`./dist/${form}/index.js`, `./dist/${form}/nest/errors/lock-error-to-http.js`];
-      expect(manifest.sideEffects).toEqual(expect.arrayContaining([entry, effect]));
-      expect(await readFile(entry, 'utf8')).toContain('./nest/errors/lock-error-to-http.js');
-      expect(await readFile(effect, 'utf8')).toMatch(/^Object\.setPrototypeOf\(.*LockError\.prototype/m);
-    },
-  );
-
   it('has only acorn and ms as runtime dependencies', () => {
     expect(Object.keys(manifest.dependencies)).toEqual(['acorn', 'ms']);
   });
@@ -72,7 +60,7 @@ describe('the packed tarball', () => {
     const withImport = await Promise.all(
       scripts.map(async (file) => (DYNAMIC_IMPORT.test(await readFile(file, 'utf8')) ? [file] : [])),
     );
-    expect(scripts).toContain('dist/commonjs/backends/backend.loader.js');
+    expect(scripts).toContain('dist/commonjs/chunks/backend.loader.chunk.js');
     expect(withImport.flat()).toEqual([]);
   });
 

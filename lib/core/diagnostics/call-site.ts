@@ -1,6 +1,9 @@
 /** One line of a stack trace: `at Orders.pay (/app/src/orders.ts:12:5)`. */
 const FRAME = /^ *at (?:async )?(?:(.*) \()?(.*):(\d+):\d+\)?$/;
 
+/** The path of this file, or of the chunk that contains it in the package. The group is the library's root folder. */
+const OWN_FILE = /^(.*[/\\])(?:core[/\\]diagnostics[/\\][^/\\]+|chunks[/\\]core\.chunk\.js)$/;
+
 /** There are more frames between `@Locked` and this file than the ten that Node captures by default. */
 const STACK_DEPTH = 20;
 
@@ -25,7 +28,7 @@ export class CallSite {
       return file === undefined ? [] : [{ functionName, file, lineNumber }];
     });
     // The first frame is in this file, so it gives the library's root folder.
-    const [, libraryRoot = ''] = /^(.*[/\\])core[/\\]diagnostics[/\\][^/\\]+$/.exec(frames[0]?.file ?? '') ?? [];
+    const [, libraryRoot = ''] = OWN_FILE.exec(frames[0]?.file ?? '') ?? [];
     const isLibraryFile = (file: string): boolean => libraryRoot !== '' && file.startsWith(libraryRoot);
     const site = frames.find(({ file }) => !isLibraryFile(file) && !/^node:|[/\\]node_modules[/\\]/.test(file));
     if (!site) return '';

@@ -5,7 +5,8 @@ import { warn } from '../warnings/warn.js';
 
 /** A global list of strings, one for each loaded copy. Other versions read it too, so its form must not change. */
 const COPIES = Symbol.for('nestjs-locked.copies');
-const OWN_FILE = /[\\/]core[\\/]diagnostics[\\/]package-copies\.[jt]s$/;
+/** The path of this file, or of the chunk that contains it in the package. */
+const OWN_FILE = /[\\/](?:core[\\/]diagnostics[\\/]package-copies|chunks[\\/]core\.chunk)\.[jt]s$/;
 
 /** Records that this copy of the package was loaded, and warns if the process already has another one. */
 export function registerCopy(): void {

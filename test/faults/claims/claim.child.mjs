@@ -1,9 +1,9 @@
 // Connects, reports that it is ready, and then makes the claim() call of each message until `close`.
 // Started by server-rules.ts.
 import { Locker } from 'nestjs-locked/core';
-import { loadBackend } from '../../../dist/lib/backends/backend.loader.js';
+import { openBackend } from '../../support/processes/open-backend.mjs';
 
-const locker = new Locker(await loadBackend(process.argv[2]));
+const locker = new Locker(await openBackend(process.argv[2]));
 await locker.getClaim('warm-up');
 process.on('message', async (message) => {
   if (message === 'close') process.disconnect();

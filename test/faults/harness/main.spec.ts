@@ -1,7 +1,7 @@
 import { runNode } from '../../support/processes/run-node.js';
 
 const runHarness = (...options: string[]): ReturnType<typeof runNode> =>
-  runNode(['dist/test/faults/harness/main.js', ...options]);
+  runNode(['dist/harness/test/faults/harness/main.js', ...options]);
 
 describe('npm run faults', () => {
   it.each([

@@ -4,7 +4,8 @@
 import { getEventListeners } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import { Locker } from 'nestjs-locked/core';
-import { loadBackend } from '../../../dist/lib/backends/backend.loader.js';
+import { memory } from 'nestjs-locked/memory';
+import { openBackend } from '../../support/processes/open-backend.mjs';
 
 const [url, cycles, maxBytesPerCycle] = process.argv.slice(2);
 const WINDOWS = 10;
@@ -15,9 +16,10 @@ const CONCURRENCY = 40;
  */
 const ATTEMPTS = 8;
 
-const backend = await loadBackend(url);
+const isInMemory = url.startsWith('memory:');
+const backend = isInMemory ? memory({ singleProcess: true }) : await openBackend(url);
 // A second memory backend would have separate locks, so both lockers share one instance.
-const otherBackend = url.startsWith('memory:') ? backend : await loadBackend(url);
+const otherBackend = isInMemory ? backend : await openBackend(url);
 // In development, a locker records the lock order. That record has a size limit, which another spec tests.
 const [locks, otherLocks] = [backend, otherBackend].map((instance) => new Locker(instance, { checkOrder: false }));
 /** A signal that outlives every wait, like a shutdown signal. */

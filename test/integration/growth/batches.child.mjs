@@ -1,9 +1,9 @@
 // Prints the work and the memory per call for 1,000 and for 10,000 waiters of a method with `batch`. It has no database.
 import 'reflect-metadata';
 import { setImmediate } from 'node:timers/promises';
-import { Locked, Locker, LockService, memory } from 'nestjs-locked';
-import { bindLocks } from 'nestjs-locked/testing';
-import { FakeTransactionRunner } from '../../../dist/lib/testing/fakes/fake-transactions.js';
+import { Locked, Locker, LockService, memory } from '../../../dist/compiled/index.js';
+import { bindLocks } from '../../../dist/compiled/testing/index.js';
+import { FakeTransactionRunner } from '../../../dist/compiled/testing/fakes/fake-transactions.js';
 import { countOperations, measureHeap } from './meter.mjs';
 
 class Shop {

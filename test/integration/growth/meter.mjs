@@ -18,7 +18,7 @@ post('Profiler.startPreciseCoverage', { callCount: true, detailed: true });
 
 /** Returns how many functions and blocks of the package have run since the last call. */
 export function countOperations() {
-  const scripts = post('Profiler.takePreciseCoverage').result.filter(({ url }) => url.includes('/dist/lib/'));
+  const scripts = post('Profiler.takePreciseCoverage').result.filter(({ url }) => /\/dist\/(lib|compiled)\//.test(url));
   const ranges = scripts.flatMap(({ functions }) => functions).flatMap((entry) => entry.ranges);
   return ranges.reduce((sum, { count }) => sum + count, 0);
 }

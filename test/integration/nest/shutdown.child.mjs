@@ -6,7 +6,6 @@ import { Controller, Get, Module, Param } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { setImmediate } from 'node:timers/promises';
 import { Locked, LockModule, LockService } from 'nestjs-locked';
-import { LOCKERS } from '../../../dist/lib/nest/service/open-lockers.js';
 
 const [file] = process.argv.slice(2);
 const report = (event) => process.send(event);
@@ -76,8 +75,8 @@ const commands = {
     waiterResponse = get('/jobs/one/second').then((reply) =>
       report(`waiter response: ${JSON.parse(reply.slice(4)).code}`),
     );
-    const locker = app.get(LOCKERS, { strict: false }).get('default');
-    while (locker.counts().waiting === 0) await setImmediate();
+    const locks = app.get(LockService);
+    while ((await locks.inspect('job:one')).waiters.length === 0) await setImmediate();
     report('second waits');
   },
   async close() {

@@ -2,16 +2,16 @@
 // counter-processes.ts.
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-import { MarkLocks } from '../../../dist/lib/nest/nestjs-locks/mark-locks.js';
+import { loadBackend } from '../../../dist/compiled/backends/backend.loader.js';
+import { MarkLocks } from '../../../dist/compiled/nest/nestjs-locks/mark-locks.js';
 import { countInFile } from './count-in-file.mjs';
-import { openBackend } from './open-backend.mjs';
 
 const LEASE_MS = 10_000;
 /** Twelve callers poll concurrently. The pause keeps the backend responsive for the holder. */
 const MAX_PAUSE_MS = 100;
 
 const [url] = process.argv.slice(2);
-const backend = url.startsWith('http:') ? { marks: createHttpMarkStore(url) } : await openBackend(url);
+const backend = url.startsWith('http:') ? { marks: createHttpMarkStore(url) } : await loadBackend(url);
 const locks = new MarkLocks(backend.marks, '');
 
 /** A client for the in-memory marks of the spec's process. See marks-server.ts. */

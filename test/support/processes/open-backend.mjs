@@ -8,14 +8,10 @@ export async function openBackend(url) {
       return (await import('nestjs-locked/typeorm')).typeorm({ connection: { ...connection, driver } });
     }
     // Forces Node's built-in SQLite, even if a driver is installed.
-    case 'node-sqlite:': {
-      const folder = '../../../dist/lib/backends/sql';
-      const { SqlBackend } = await import(`${folder}/sql.backend.js`);
-      const { SqliteDialect } = await import(`${folder}/sqlite/sqlite.dialect.js`);
-      const { nodeSqlite: engine } = await import(`${folder}/sqlite/engines/node-sqlite.engine.js`);
-      const file = url.slice('node-sqlite:'.length);
-      return new SqlBackend(new SqliteDialect({ file, table: 'nestjs_locked', synchronous: 'normal', engine }));
-    }
+    case 'node-sqlite:':
+      process.env.HIDDEN = 'better-sqlite3 libsql';
+      await import('./hide-packages.mjs');
+      return (await import('nestjs-locked/sqlite')).sqlite({ file: url.slice('node-sqlite:'.length) });
     case 'redis:':
     case 'redis+sentinel:':
     case 'redis+cluster:':

@@ -13,7 +13,7 @@ const STALL_MS = 300;
 it('a CPU watcher records a stall, and exits when the harness disconnects', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-cpu-watchers-'));
   const history = join(folder, 'cpu-watcher-0.jsonl');
-  const watcher = fork('dist/test/faults/harness/workload/cpu-watcher.entry.js', [history, 'cpu-watcher 0'], {
+  const watcher = fork('dist/harness/test/faults/harness/workload/cpu-watcher.entry.js', [history, 'cpu-watcher 0'], {
     execArgv: [],
   });
   try {

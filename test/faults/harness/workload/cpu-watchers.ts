@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { IN_MEMORY } from '../../../support/servers/in-memory.js';
 import { CPU_WATCHER } from '../history/event.js';
 
-const ENTRY = 'dist/test/faults/harness/workload/cpu-watcher.entry.js';
+const ENTRY = 'dist/harness/test/faults/harness/workload/cpu-watcher.entry.js';
 
 interface Watcher {
   readonly child: ChildProcess;

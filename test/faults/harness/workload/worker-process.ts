@@ -13,7 +13,7 @@ const EXIT_TIMEOUT_MS = 8_000;
 /** A contended queue hands a key to each process several times per second. */
 const HANDOFF_TIMEOUT_MS = 15_000;
 
-const ENTRY = 'dist/test/faults/harness/workload/worker.entry.js';
+const ENTRY = 'dist/harness/test/faults/harness/workload/worker.entry.js';
 
 /** The harness's handle for one worker process. */
 export class WorkerProcess {

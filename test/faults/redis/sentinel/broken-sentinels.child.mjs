@@ -1,8 +1,8 @@
 // Child process of broken-sentinels.timing.spec.ts. It locks until the backend has warned, closes, and prints a report.
 // Usage: node broken-sentinels.child.mjs <driver package> <ioredis options as JSON>
 import { setTimeout as pause } from 'node:timers/promises';
-import { openRedis } from '../../../../dist/lib/backends/redis/redis.options.js';
-import { Locker } from '../../../../dist/lib/core/index.js';
+import { openRedis } from '../../../../dist/compiled/backends/redis/redis.options.js';
+import { Locker } from '../../../../dist/compiled/core/index.js';
 
 const [driverName, connection] = process.argv.slice(2);
 const warnings = [];

@@ -1,0 +1,31 @@
+// Mocks of one entry point, in the Jest of a new NestJS 11 application.
+import 'reflect-metadata';
+import { type currentLease, detached, Locker, memory } from 'nestjs-locked';
+import { MemoryBackend } from 'nestjs-locked/memory';
+
+it('passes a mock of nestjs-locked/core on to nestjs-locked', () => {
+  jest.isolateModules(() => {
+    jest.doMock('nestjs-locked/core', () => ({
+      ...jest.requireActual<object>('nestjs-locked/core'),
+      currentLease: () => 'mocked',
+    }));
+    const mocked = require('nestjs-locked') as { currentLease: typeof currentLease; detached: typeof detached };
+    expect(mocked.currentLease()).toBe('mocked');
+    expect(mocked.detached.name).toBe(detached.name);
+  });
+});
+
+it('passes a mock of nestjs-locked/memory on to nestjs-locked', () => {
+  jest.isolateModules(() => {
+    jest.doMock('nestjs-locked/memory', () => ({ memory: () => 'mocked' }));
+    expect((require('nestjs-locked') as { memory: typeof memory }).memory()).toBe('mocked');
+  });
+});
+
+it('lets a spy on a class see the calls that the library makes', async () => {
+  const acquire = jest.spyOn(MemoryBackend.prototype, 'acquire');
+  const locker = new Locker(memory({ singleProcess: true }));
+  await locker.using('order:1', () => undefined);
+  await locker.close();
+  expect(acquire).toHaveBeenCalledTimes(1);
+});
