@@ -53,6 +53,42 @@ describe('local handover', () => {
     expect(fixture.backend.count('acquire')).toBe(7);
   });
 
+  describe('to a call of a method with `batch`', () => {
+    const batch = { rollbackChecks: [], onQueued: () => undefined };
+
+    /** Runs two calls in a row. Returns whether the second one got the key without a release in between. */
+    async function isHandedOver({ isContended = true, isLate = true, hasBatch = true }): Promise<boolean> {
+      const { clock, locker, backend } = fixture;
+      const settings = hasBatch ? { ...locker.prepare(), batch } : locker.prepare();
+      const rival = isContended ? await fixture.createLocker().acquire('k') : undefined;
+      const [firstRun, firstEnd] = [gate(), gate()];
+      const first = locker.run('k', settings, () => {
+        firstRun.open();
+        return firstEnd.opened;
+      });
+      const callSecond = () => locker.run('k', settings, () => backend.count('release') === 0);
+      const early = isLate ? undefined : callSecond();
+      await clock.advance(1);
+      await rival?.release();
+      const running = watch(firstRun.opened);
+      while (running.state !== 'done') await clock.advance(1);
+      await clock.advance(1);
+      const second = early ?? callSecond();
+      firstEnd.open();
+      await first;
+      return (await second) as boolean;
+    }
+
+    test.each([
+      ['is skipped if it arrived during the turn, and another process had the key before', {}, false],
+      ['happens if it was waiting before the turn', { isLate: false }, true],
+      ['happens if the key was free', { isContended: false }, true],
+      ['is the only one that is skipped for a late arrival', { hasBatch: false }, true],
+    ])('%s', async (_, conditions, expected) => {
+      expect(await isHandedOver(conditions)).toBe(expected);
+    });
+  });
+
   test('stops when less than half of the lease is left', async () => {
     for (const [heldMs, acquires] of [
       [4_900, 1],
