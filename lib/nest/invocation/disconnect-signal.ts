@@ -4,6 +4,9 @@ import { getRawResponse } from '../errors/raw-response.js';
 import { watchPipedStream } from '../results/piped-response.js';
 import { onResponseEnd } from '../results/response-end.js';
 
+/** Shared by all requests, because every response ends with it, and a stack trace is expensive. */
+const DISCONNECTED = new DisconnectError();
+
 /**
  * Returns a signal that aborts when the client disconnects or the response ends. Returns `undefined` for other
  * transports than HTTP. Each locked request calls this, so it also starts the check for a piped response.
@@ -13,6 +16,6 @@ export function createDisconnectSignal(context: ExecutionContext): AbortSignal |
   if (!raw) return undefined;
   watchPipedStream(raw);
   const controller = new AbortController();
-  onResponseEnd(raw, () => controller.abort(new DisconnectError()));
+  onResponseEnd(raw, () => controller.abort(DISCONNECTED));
   return controller.signal;
 }

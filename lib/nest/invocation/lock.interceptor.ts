@@ -30,16 +30,12 @@ export class LockInterceptor implements NestInterceptor {
 
     const { rule, getKey } = lock;
     const disconnectSignal = createDisconnectSignal(context);
-    const runUnderLock: RunUnderLock = async (callback, unsubscribeSignal) => {
+    const runUnderLock: RunUnderLock = async (callback, signal) => {
       const locker = getLocker(this.locks, rule.backendName, context.getClass().name);
       if (!locker)
         throw new LockNotBoundError(
           `@UseLock on ${context.getClass().name} cannot acquire its lock, because LockService was replaced by ${describeReplacement(this.locks)}`,
         );
-      const signal =
-        unsubscribeSignal && disconnectSignal
-          ? AbortSignal.any([unsubscribeSignal, disconnectSignal])
-          : (unsubscribeSignal ?? disconnectSignal);
       const args = [context];
       const resolveKeys = (): string | readonly string[] => checkBuiltKeys(getKey(context), args);
       const delivery = getDelivery(context);

@@ -26,12 +26,8 @@ export function callLocked(locked: LockedMethod, method: Method, self: unknown, 
     const ticking = callJob(locked, rule.job, self, transaction?.begin(invoke) ?? invoke);
     return transaction?.finish(ticking) ?? ticking;
   }
-  const runUnderLock: RunUnderLock = (body, unsubscribeSignal) => {
+  const runUnderLock: RunUnderLock = (body, signal = disconnectSignal) => {
     const locker = getBoundLocker(self, rule.backendName, name);
-    const signal =
-      unsubscribeSignal && disconnectSignal
-        ? AbortSignal.any([unsubscribeSignal, disconnectSignal])
-        : (unsubscribeSignal ?? disconnectSignal);
     const transaction = createTransaction();
     if (context?.delivery) {
       const handling = context.delivery.run({
