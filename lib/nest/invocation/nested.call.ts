@@ -24,8 +24,8 @@ import { findJoinObstacle } from './join-obstacle.js';
 import { waitForTurn } from './wait-for-turn.js';
 
 const AFTER_ROLLBACK =
-  'after the rollback. This is unsafe if both belong together: that call commits on its own. Use Promise.allSettled() ' +
-  'instead of Promise.all(), or start independent work in detached().';
+  'after the rollback. This is unsafe if both belong together: that call commits on its own. Wait for every branch of a ' +
+  'Promise.all() even if one fails, or start independent work in detached().';
 
 /** A call that is neither a job nor a message. */
 export interface MethodCall {

@@ -142,6 +142,6 @@ function warnIfRolledBack(): void {
   warnAtCallSite(
     'fencing-host-after-rollback',
     "txHost.tx was used after its fenced transaction had rolled back. It is now the application's client, so a write commits, " +
-      'unfenced. Await every query, use Promise.allSettled() instead of Promise.all(), or start independent work in detached().',
+      'unfenced. Await every query, wait for every branch of a Promise.all() even if one fails, or start independent work in detached().',
   );
 }

@@ -20,7 +20,7 @@ const HANDLER_READ =
   'see them. Publish the event in afterCommit().';
 const AFTER_ROLLBACK =
   'left a task running that wrote although the transaction was rolled back. This is unsafe: the write is stored, and is ' +
-  'not fenced. Await every query, use Promise.allSettled() instead of Promise.all(), or start independent work in detached().';
+  'not fenced. Await every query, wait for every branch of a Promise.all() even if one fails, or start independent work in detached().';
 
 /** The units in which `strict` has refused something. */
 const refusedUnits = new WeakSet<UnitOfWork>();
