@@ -34,7 +34,7 @@ export const DESCRIPTIONS = {
   ],
   'fencing-host-after-rollback': [
     'txHost.tx was used after its fenced transaction had rolled back',
-    "It is now the application's client, so a write commits although the call has failed. Use `Promise.allSettled()` instead of `Promise.all()`. Start independent work in `detached()`.",
+    "It is now the application's client, so a write commits although the call has failed. [Wait for every branch](nested-calls.md#calls-that-the-holder-does-not-wait-for) of a `Promise.all()`. Start independent work in `detached()`.",
   ],
   'fencing-early-commit': [
     '… has committed a fenced transaction early',
@@ -50,11 +50,11 @@ export const DESCRIPTIONS = {
   ],
   'fencing-write-after-rollback': [
     '… left a task running that wrote although the transaction was rolled back',
-    'The write is stored, unfenced. Await every query, and use `Promise.allSettled()` instead of `Promise.all()`.',
+    'The write is stored, unfenced. Await every query, and [every branch](nested-calls.md#calls-that-the-holder-does-not-wait-for) of a `Promise.all()`.',
   ],
   'fencing-call-after-rollback': [
     '… left a task running that called … after the rollback',
-    'That call commits on its own. Use `Promise.allSettled()` instead of `Promise.all()`, or start independent work in `detached()`.',
+    'That call commits on its own. [Wait for every branch](nested-calls.md#calls-that-the-holder-does-not-wait-for) of a `Promise.all()`, or start independent work in `detached()`.',
   ],
   'fencing-overlapping-parts': [
     '… ran two nested transactions or joined methods at the same time',
