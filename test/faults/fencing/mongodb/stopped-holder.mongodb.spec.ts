@@ -1,4 +1,4 @@
-// Measures the figures of "MongoDB" in docs/reference/transactions.md.
+// Measures the figures of "A paused or crashed holder" in docs/integrations/mongodb.md.
 import { MongoClient } from 'mongodb';
 import { fencedTransaction, mongodb } from '../../../../lib/backends/mongodb/index.js';
 import { LockBackendError, Locker } from '../../../../lib/core/index.js';

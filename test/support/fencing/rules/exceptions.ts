@@ -202,7 +202,7 @@ export const EXCEPTIONS: readonly Exception[] = [
       expect(context.takeWarnings()).toEqual([]);
     },
   },
-  // ../../reference/transactions.md
+  // ../../reference/joined-methods.md
   {
     rules: ['shows its queries in flight, during which no further part may start'],
     clients: /postgres\.js|Mongoose/,
