@@ -294,7 +294,7 @@ export const DESCRIPTIONS = {
   ],
   'reentrancy-unawaited-call': [
     '… its holder does not seem to wait for that call',
-    'Unsafe, unless the holder [waits in a way that the check cannot see](edge-cases.md#the-check-for-unawaited-calls). Start the call inside `detached()`, or set `reentrant: false`. If the holder does wait, set `reentrant: true`.',
+    'Unsafe, unless the holder [waits in a way that the check cannot see](nested-calls.md#the-check-for-unawaited-calls). Start the call inside `detached()`, or set `reentrant: false`. If the holder does wait, set `reentrant: true`.',
   ],
   'reentrancy-lock-order': [
     'Two calls acquire the same two locks in opposite orders',
