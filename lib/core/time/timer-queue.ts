@@ -114,7 +114,9 @@ export class TimerQueue implements Clock {
   }
 
   #setSystemTimer(at: number): void {
-    this.#systemTimer?.cancel();
+    // Other fake timers would mistake a discarded timer for one of their own. If it fires after all, nothing is due.
+    if (this.#isSystemTimerDiscarded) this.#systemTimer?.keepAlive?.(false);
+    else this.#systemTimer?.cancel();
     this.#systemTimerAt = at;
     this.#usedSetTimeout = setTimeout;
     const fire = (): void => this.#runInRootContext(() => this.#fire());

@@ -68,6 +68,18 @@ describe('TimerQueue', () => {
     queue.close();
   });
 
+  // With the mock timers of node:test, that would remove a timer of the next test.
+  test('does not pass a timer of earlier fake timers to clearTimeout()', () => {
+    const queue = new TimerQueue(systemClock);
+    jest.useFakeTimers();
+    queue.setTimer(() => undefined, 1_000).cancel();
+    jest.useRealTimers();
+    const clear = jest.spyOn(globalThis, 'clearTimeout');
+    queue.setTimer(() => undefined, 2_000).cancel();
+    expect(clear).not.toHaveBeenCalled();
+    queue.close();
+  });
+
   test('keeps its real timer while a test stubs setTimeout', async () => {
     const queue = new TimerQueue(systemClock);
     const fired = new Promise((resolve) => queue.at(queue.mono() + 1_000, resolve));
