@@ -14,8 +14,8 @@ const DISCONNECTED = new DisconnectError();
 export function createDisconnectSignal(context: ExecutionContext): AbortSignal | undefined {
   const raw = getRawResponse(context);
   if (!raw) return undefined;
-  watchPipedStream(raw);
   const controller = new AbortController();
+  watchPipedStream(raw, controller.signal);
   onResponseEnd(raw, () => controller.abort(DISCONNECTED));
   return controller.signal;
 }

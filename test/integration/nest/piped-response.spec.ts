@@ -17,6 +17,16 @@ class Broadcast {
     response.flushHeaders();
     return Promise.resolve();
   }
+
+  @Get('added-listeners')
+  @Locked('viewers')
+  countAddedListeners(@Res() response: ServerResponse): Promise<void> {
+    const count = (): number => response.listenerCount('close') + response.listenerCount('finish');
+    const before = count();
+    response.emit('pipe', new PassThrough());
+    response.end(String(count() - before));
+    return Promise.resolve();
+  }
 }
 
 it('the check for a piped response adds one listener to a shared stream, and leaves none behind', async () => {
@@ -31,4 +41,13 @@ it('the check for a piped response adds one listener to a shared stream, and lea
   // pipe() adds one for each viewer.
   expect(listenersWhileWatching).toBe(VIEWERS + 1);
   expect(feed.listenerCount('end')).toBe(0);
+});
+
+// pipeline() and some middleware bring a response close to the limit at which Node warns about its listeners.
+it('the check for a piped response adds no listener to the response', async () => {
+  const app = await serve({ controllers: [Broadcast] });
+  const response = await fetch(`${await app.getUrl()}/added-listeners`);
+  const added = await response.text();
+  await app.close();
+  expect(added).toBe('0');
 });
