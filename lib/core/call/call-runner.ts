@@ -9,7 +9,7 @@ import { runInRootContext } from '../async-context/root-context.js';
 import { type Acquirer, isKeyList } from './acquirer.js';
 import type { CallList } from './call-list.js';
 import { createLostError, handleRefusal, releaseAll } from './call-outcome.js';
-import { waitForAnyOffer, waitForOffers } from './lease-offers.js';
+import { waitForAnyOffer, waitForNestedOffers, waitForOffersOn } from './lease-offers.js';
 import { hasStaleLease, prepareRetry } from './stale-lease-retry.js';
 import { UnawaitedJoinDetector } from './unawaited-join.js';
 import { checkResult } from './unfinished-result.js';
@@ -36,11 +36,11 @@ export class CallRunner {
    * use up a lease again.
    */
   async run(keys: string | readonly string[], settings: Settings, work?: Work): Promise<unknown> {
-    const offers = this.#waitForOffers(keys, settings);
-    if (offers) await offers;
     const call = this.calls.start(work ? 'callback' : 'manual', settings);
     let leases: InternalLease[];
     try {
+      const offers = this.#waitForOffers(keys, settings);
+      if (offers) await offers;
       for (let attempt = 1; ; attempt++) {
         leases = isKeyList(keys)
           ? await this.acquirer.acquireAll(call, keys, work)
@@ -83,17 +83,15 @@ export class CallRunner {
   }
 
   /** Waits for the leases that are kept for a subscriber, if the call would otherwise be refused because of them. */
-  #waitForOffers(keys: string | readonly string[], { waitMs }: Settings): Promise<unknown> | undefined {
-    const onKeys = waitMs === 0 ? waitForOffers(keys) : undefined;
-    const { counts, quota } = this.context;
-    const mayExceedQuota = counts.held + (isKeyList(keys) ? keys.length : 1) > quota.held;
-    return onKeys ?? (mayExceedQuota ? waitForAnyOffer() : undefined);
+  #waitForOffers(keys: string | readonly string[], { waitMs, namespace }: Settings): Promise<unknown> | undefined {
+    const onKeys = waitMs === 0 ? waitForOffersOn(this.context.backend.name, namespace, keys) : undefined;
+    return onKeys ?? (this.acquirer.mayExceedQuota(keys) ? waitForAnyOffer() : undefined);
   }
 }
 
 /** @returns a lease that was lost before its release, if any */
 function release(leases: readonly InternalLease[], settings: Settings): Promise<InternalLease | undefined> {
-  const offers = waitForOffers(leases);
+  const offers = waitForNestedOffers(leases);
   return offers ? offers.then(() => releaseAll(leases, settings)) : releaseAll(leases, settings);
 }
 

@@ -10,12 +10,13 @@
  * The functions that wait return `undefined` if there is no such offer, so that the usual case creates no promise.
  */
 
+import { toStoreKey } from '../contract/key.js';
 import { listScopes } from '../lease/current-lease.js';
 import type { InternalLease } from '../lease/internal-lease.js';
 
 /** Resolves when the offer is closed. */
 type Offer = Promise<void>;
-/** The key of an offered lease, or a lease that it has joined. */
+/** The backend and the key of an offered lease, or a lease that it has joined. */
 type Subject = string | InternalLease;
 
 /** Process-wide, because several Lockers can use one backend. */
@@ -29,7 +30,8 @@ const offers = new Map<Subject, Set<Offer>>();
 export function offerLeases(leases: readonly InternalLease[]): () => void {
   let resolveOffer!: () => void;
   const offer = new Promise<void>((resolve) => (resolveOffer = resolve));
-  const subjects = [...leases.map(({ key }) => key), ...listJoinedLeases(leases)];
+  const keys = leases.map(({ backend, storeKey }) => toSubject(backend, storeKey));
+  const subjects = [...keys, ...listJoinedLeases(leases)];
   for (const subject of subjects) offers.set(subject, (offers.get(subject) ?? new Set<Offer>()).add(offer));
   return () => {
     for (const subject of subjects) {
@@ -41,11 +43,23 @@ export function offerLeases(leases: readonly InternalLease[]): () => void {
   };
 }
 
-/** Waits for the offers on these keys, or for those of the calls that have joined these leases. */
-export function waitForOffers(subjects: string | readonly Subject[]): Promise<unknown> | undefined {
+/**
+ * Waits for the offers on these keys.
+ *
+ * @throws LockKeyError if a key is invalid
+ */
+export function waitForOffersOn(
+  backend: string,
+  namespace: string,
+  keys: string | readonly string[],
+): Promise<unknown> | undefined {
   if (offers.size === 0) return undefined;
-  const found = [subjects].flat().flatMap((subject) => [...(offers.get(subject) ?? [])]);
-  return found.length > 0 ? Promise.all(found) : undefined;
+  return waitForAll([keys].flat().map((key) => toSubject(backend, toStoreKey(namespace, key))));
+}
+
+/** Waits for the offers of the calls that have joined these leases. */
+export function waitForNestedOffers(leases: readonly InternalLease[]): Promise<unknown> | undefined {
+  return offers.size === 0 ? undefined : waitForAll(leases);
 }
 
 /** Waits for one offer. All unused offers of a turn end together. */
@@ -55,9 +69,19 @@ export function waitForAnyOffer(): Promise<unknown> | undefined {
   return offer;
 }
 
-/** Whether a call that has joined this lease is only waiting for a subscriber. */
-export function hasNestedOffer(lease: InternalLease): boolean {
-  return offers.has(lease);
+/** Whether a call that has joined this lease, at any depth, does more than wait for a subscriber. */
+export function hasBusyNestedCall(lease: InternalLease): boolean {
+  return lease.hasReentrantCalls && lease.reentrantCalls.count() > (offers.get(lease)?.size ?? 0);
+}
+
+/** Keys contain no control characters, so the results cannot collide. */
+function toSubject(backend: string, storeKey: string): string {
+  return `${backend}\n${storeKey}`;
+}
+
+function waitForAll(subjects: readonly Subject[]): Promise<unknown> | undefined {
+  const found = subjects.flatMap((subject) => [...(offers.get(subject) ?? [])]);
+  return found.length > 0 ? Promise.all(found) : undefined;
 }
 
 function listJoinedLeases(leases: readonly InternalLease[]): InternalLease[] {

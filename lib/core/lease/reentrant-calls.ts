@@ -3,6 +3,7 @@ import type { Caller } from './caller.js';
 import { WaiterList } from './waiter-list.js';
 
 interface RunningCall {
+  countReentrantCalls(): number;
   rejectReentrantWaiters(error: unknown): void;
 }
 
@@ -26,6 +27,13 @@ export class ReentrantCalls {
 
   get isIdle(): boolean {
     return !this.#hasActiveCalls && this.#waiters.size === 0;
+  }
+
+  /** Counts the running and waiting calls, at any depth. */
+  count(): number {
+    let count = this.#admittedCount + this.#waiters.size;
+    for (const lease of this.#running) count += 1 + lease.countReentrantCalls();
+    return count;
   }
 
   get #hasActiveCalls(): boolean {

@@ -23,6 +23,10 @@ export class KeyQueueRegistry {
 
   constructor(private readonly context: LockerContext) {}
 
+  get size(): number {
+    return this.#queues.size;
+  }
+
   getOrCreate(storeKey: string, settings: Pick<Settings, 'mode' | 'permits' | 'role'> = DEFAULT_SETTINGS): KeyQueue {
     const { mode, role } = settings;
     const name = getName(storeKey, settings);

@@ -6,9 +6,10 @@
  * Any other subscriber acquires the lock again, with a warning, because the method's checks may no longer be true.
  */
 
-import { hasNestedOffer, offerLeases } from '../../core/call/lease-offers.js';
+import { hasBusyNestedCall, offerLeases } from '../../core/call/lease-offers.js';
 import { markCallUntraceable } from '../../core/call/unawaited-join.js';
 import {
+  closeScope,
   findInheritedLease,
   findJoinableLease,
   getLeaseScope,
@@ -39,11 +40,12 @@ export class KeptLease {
 
   /** @param call settles after the release */
   constructor(
-    { locker, leases }: LeaseScope,
+    private readonly scope: LeaseScope,
     private readonly held: LeaseOrSet,
     private readonly call: Promise<unknown>,
     private readonly runUnderLock: RunUnderLock,
   ) {
+    const { locker, leases } = scope;
     this.#locker = locker;
     this.#leases = leases;
     this.ended = new Promise((resolve) => (this.#end = resolve));
@@ -65,20 +67,36 @@ export class KeptLease {
       this.#state = 'taken';
       this.#cancelRelease();
       this.#closeOffer();
+      // A task that the method has left behind must not run beside the subscription.
+      closeScope(this.scope);
       for (const lease of this.#leases) lease.restartMaxHold();
+      signal?.addEventListener('abort', this.#offerUntilReleased);
       this.#end(runWithLeases(this.#locker, this.#leases, () => this.#runInTurn(() => subscribe(this.held), signal)));
-      return await this.call;
+      try {
+        return await this.call;
+      } finally {
+        signal?.removeEventListener('abort', this.#offerUntilReleased);
+      }
     }
     // If the method's lease was lost, this throws or not, as `onLost` says.
     if (this.#state !== 'taken') await this.call;
     return await withNewLease(this.runUnderLock)(subscribe, signal);
   };
 
+  /** A subscriber that leaves, as `firstValueFrom()` does, continues before the release. To it, the leases must seem released. */
+  readonly #offerUntilReleased = (): void => {
+    const closeOffer = offerLeases(this.#leases);
+    const cancel = atEndOfTurn(closeOffer);
+    const close = (): void => {
+      cancel();
+      closeOffer();
+    };
+    this.call.then(close, close);
+  };
+
   /** If the method has left a nested call running, the subscription becomes a nested call too, and waits for that one. */
   #runInTurn(subscribe: () => unknown, signal: AbortSignal | undefined): unknown {
-    const busy = this.#leases.find(
-      (lease) => lease.mode === 'exclusive' && lease.hasReentrantCalls && !hasNestedOffer(lease),
-    );
+    const busy = this.#leases.find((lease) => lease.mode === 'exclusive' && hasBusyNestedCall(lease));
     if (!busy) return subscribe();
     const keys = this.#leases.map(({ key }) => key);
     return (this.#locker as Locker).run(keys, { ...busy.settings, reentrant: true, signal }, subscribe);

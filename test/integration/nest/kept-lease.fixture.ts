@@ -1,6 +1,14 @@
 import { jest } from '@jest/globals';
 import { defer, type Observable, of } from 'rxjs';
-import { currentLeases, Locked, type LockedOptions, Locker, LockService, memory } from 'nestjs-locked';
+import {
+  currentLeases,
+  Locked,
+  type LockedOptions,
+  Locker,
+  type LockerOptions,
+  LockService,
+  memory,
+} from 'nestjs-locked';
 import { bindLocks, FakeClock } from 'nestjs-locked/testing';
 
 export const KEY = 'order:1';
@@ -27,12 +35,14 @@ export class Shop {
   readonly backend = memory({ clock: this.clock });
   readonly #acquire = jest.spyOn(this.backend, 'acquire');
   readonly log: string[] = [];
-  readonly locker = new Locker(this.backend, {
-    clock: this.clock,
-    heartbeat: false,
-    logger: { warn: (message) => void this.log.push(message) },
-  });
-  readonly locks = new LockService(new Map([['default', this.locker]]));
+  readonly locker: Locker;
+  readonly locks: LockService;
+
+  constructor(options: LockerOptions = {}) {
+    const logger = { warn: (message: string) => void this.log.push(message) };
+    this.locker = new Locker(this.backend, { clock: this.clock, heartbeat: false, logger, ...options });
+    this.locks = new LockService(new Map([['default', this.locker]]));
+  }
 
   /** Returns one locked method in two forms. It has a name of its own, because each method is warned about once. */
   define(body: Body, options: LockedOptions<'throw'> = {}, keys: string | readonly string[] = KEY) {

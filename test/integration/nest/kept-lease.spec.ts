@@ -13,8 +13,10 @@ import {
   retry,
   toArray,
 } from 'rxjs';
-import { currentLease, detached, Locked, Locker, LockService } from 'nestjs-locked';
+import { currentLease, detached, Locked, Locker, LockService, memory } from 'nestjs-locked';
 import { bindLocks, FakeLocks } from 'nestjs-locked/testing';
+import { getProbe } from '../../../lib/core/locker-probe.js';
+import { atEndOfTurn } from '../../../lib/nest/results/end-of-turn.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
 import { Gate } from '../../support/gate.js';
 import { compareLeases, KEY, readTokens, Shop } from './kept-lease.fixture.js';
@@ -32,6 +34,18 @@ afterEach(async () => {
 
 const newLeaseWarning = (name: string): unknown =>
   expect.stringContaining(`The Observable of ${name} runs under a new lease on "${KEY}"`);
+
+/** Returns a function that loses an update if two of its calls overlap. Each call takes 300 ms. */
+function createCounter(): () => Promise<number> {
+  let counter = 0;
+  return async () => {
+    const read = counter;
+    await shop.sleep(300);
+    return (counter = read + 1);
+  };
+}
+
+const waitForEndOfTurn = () => new Promise<void>((resolve) => void atEndOfTurn(resolve));
 
 type Method = ReturnType<Shop['define']>;
 
@@ -96,12 +110,7 @@ describe.each(CALLS)('the Observable in the Promise of %s', (_, call) => {
   });
 
   it('waits for a nested call that the method has left running, and keeps the lease meanwhile', async () => {
-    let counter = 0;
-    const increment = async (): Promise<number> => {
-      const read = counter;
-      await shop.sleep(300);
-      return (counter = read + 1);
-    };
+    const increment = createCounter();
     const method = shop.define(() => {
       void shop.locks.using(KEY, { reentrant: true }, increment);
       return concat(compareLeases(), defer(increment));
@@ -109,6 +118,42 @@ describe.each(CALLS)('the Observable in the Promise of %s', (_, call) => {
     const values = lastValueFrom((await call(method)).pipe(toArray()));
     await shop.clock.advance(600);
     expect(await values).toEqual([true, 2]);
+  });
+
+  it('makes a call wait that a task of the method starts later', async () => {
+    const increment = createCounter();
+    let later: Promise<number> | undefined;
+    const method = shop.define(() => {
+      later = shop.sleep(100).then(() => shop.locks.using(KEY, increment));
+      return defer(increment);
+    });
+    const first = lastValueFrom(await call(method));
+    await shop.clock.advance(600);
+    expect([await first, await later]).toEqual([1, 2]);
+    expect(warnings).toEqual([]);
+  });
+
+  it.each(['beside', 'inside'])('waits for a nested call %s one whose Observable is dropped', async (place) => {
+    const increment = createCounter();
+    const startNested = (): void => void shop.locks.using(KEY, { reentrant: true }, increment);
+    const dropped = shop.define(() => {
+      if (place === 'inside') startNested();
+      return of(0);
+    });
+    const method = shop.define(async () => {
+      await dropped.pay();
+      if (place === 'beside') startNested();
+      return defer(increment);
+    });
+    const result = lastValueFrom(await call(method));
+    await waitForEndOfTurn();
+    await shop.clock.advance(600);
+    expect(await result).toBe(2);
+  });
+
+  it('leaves the key free for the next call with wait: 0 after firstValueFrom()', async () => {
+    const method = shop.define(() => concat(of('paid'), NEVER), { wait: 0 });
+    for (let round = 0; round < 3; round++) expect(await firstValueFrom(await call(method))).toBe('paid');
   });
 
   it('may take as long as maxHold, whatever the method has taken', async () => {
@@ -262,6 +307,36 @@ describe('an Observable that the caller drops', () => {
     for (let id = 0; id < 100; id++) await events.publish(id);
     expect(await locker.using(['a', 'b', 'c', 'd', 'e'], () => 'taken')).toBe('taken');
     await locker.close();
+  });
+
+  it.each([1, 2])('leaves the whole quota to concurrent calls after %i such calls', async (count) => {
+    const limited = new Shop({ quota: { held: 2 } });
+    for (let id = 0; id < count; id++) await limited.define(compareLeases, {}, `event:${id}`).pay();
+    const calls = ['a', 'b'].map((key) => limited.locks.using(key, () => key));
+    expect(await Promise.all(calls)).toEqual(['a', 'b']);
+    await limited.locker.close();
+  });
+
+  it('does not hide a waiting call with wait: 0 from a shutdown', async () => {
+    await shop.define(compareLeases).pay();
+    let hasRun = false;
+    const result = shop.locks.using(KEY, { wait: 0 }, async () => {
+      await waitForEndOfTurn();
+      hasRun = true;
+    });
+    await getProbe(shop.locker).calls.finishRunning(1_000);
+    expect(hasRun).toBe(true);
+    await result;
+  });
+
+  it.each([
+    ['backend', () => new Locker(Object.assign(memory(), { name: 'other' }))],
+    ['namespace', () => new Locker(memory(), { namespace: 'other' })],
+  ])('does not delay a call with wait: 0 in another %s', async (_, createLocker) => {
+    const other = createLocker();
+    await shop.define(compareLeases).pay();
+    expect(await other.using(KEY, { wait: 0 }, () => shop.locker.counts().held)).toBe(1);
+    await other.close();
   });
 
   it('does not make the key busy for another Locker of this process', async () => {
