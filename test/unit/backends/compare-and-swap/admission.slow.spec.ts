@@ -549,6 +549,16 @@ describe('a fast server that moves far away', () => {
     expect(calls.counts).toEqual({ served: 300 });
   });
 
+  it('gets 1,000 releases within two round trips', async () => {
+    await start(10_000);
+    const leases = await holdLeases(1_000);
+    server.roundTripMs = 300;
+    const releases = new Calls();
+    for (const lease of leases) releases.add(() => lease.release());
+    await advance(2 * 300 + 150);
+    expect(releases.counts).toEqual({ served: 1_000 });
+  });
+
   it('gets all releases of a shutdown at once', async () => {
     await start(10_000);
     await holdLeases(500);
@@ -595,5 +605,31 @@ describe('a server with a shard that hangs', () => {
     await advance(2 * TIMEOUT_MS);
     expect(healthy.counts).toEqual({ served: 150 });
     expect(healthy.getDurations('served').max).toBeLessThan(100);
+  });
+});
+
+describe('leases that renew together, after an idle server has become slow to reach', () => {
+  it('leave room for other calls if a request takes over half of `operationTimeout`', async () => {
+    await start(10_000);
+    const leases = await holdLeases(150);
+    server.roundTripMs = 1_100;
+    const calls = new Calls();
+    for (let count = 0; count < 50; count++) {
+      calls.add(() => shortCall(`beside ${String(count)}`));
+      await advance(200);
+    }
+    await advance(WAIT_MS);
+    expect(countLost(leases)).toBe(0);
+    expect(calls.counts).toEqual({ served: 50 });
+  });
+
+  it('survive a stall of 4.5 s that begins a second after their renewals were due', async () => {
+    await start(10_000);
+    const leases = await holdLeases(1_000);
+    server.roundTripMs = 300;
+    await advance(3_100);
+    server.stall(4_500);
+    await advance(9_000);
+    expect(countLost(leases)).toBe(0);
   });
 });
