@@ -1,5 +1,6 @@
 import type { Metrics } from '../support/benchmark.js';
 import type { Hold } from '../support/grant-metrics.js';
+import { FAILED_CALLS } from '../support/samples.js';
 import { percentile } from '../support/statistics.js';
 import type { RequestRecord } from './requests.js';
 
@@ -60,6 +61,6 @@ export function summariseRequests(logs: RequestLogs, { from, holdMs, waitMs }: S
     'limit p50 ms': percentile(idealWaits, 50),
     'timer delay p50 ms': percentile(timerDelays, 50),
     'handoff p50 ms': percentile(listHandoffs(logs, from), 50),
-    'failed calls': all.filter(({ failure }) => failure !== undefined).length,
+    [FAILED_CALLS]: all.filter(({ failure }) => failure !== undefined).length,
   };
 }

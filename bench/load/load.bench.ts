@@ -1,5 +1,5 @@
 import type { SqlEngine } from '../../test/support/servers/sql-engines.js';
-import { withStandaloneMongodb } from '../mongodb/mongodb.bench.js';
+import { withReplicaSet } from '../mongodb/with-mongodb.js';
 import { withRedis } from '../redis/with-redis.js';
 import { ENGINE_NAMES, SESSION_LOCKS } from '../sql/support/cases.js';
 import { withSqlServer } from '../sql/support/with-sql-server.js';
@@ -8,12 +8,13 @@ import { runInChild } from '../support/child.js';
 import { countOverlaps } from '../support/grant-metrics.js';
 import { StartBarrier } from '../support/start-barrier.js';
 import { assertNoViolations, CONTROL, NESTJS_LOCKED, type Subject } from '../support/subject.js';
-import { WORKLOAD_WARM_UP_MS } from '../support/warm-up.js';
 import { listHolds, summariseRequests } from './load-metrics.js';
 import { CONNECTIONS, serveRequests } from './load.work.js';
 
 /** The lease and the wait are the defaults of nestjs-locked. All cases and rounds get the same arrivals. */
 const WORKLOAD = { processes: 8, seed: 1, key: 'key', holdMs: 5, leaseMs: 10_000, waitMs: 15_000 };
+/** The waits of the first requests do not count. This is too short for V8 to optimise the code of any lock. */
+const WARM_UP_MS = 1_000;
 /** The retry interval for cases in which it has no effect. */
 const UNUSED_RETRY_MS = 10;
 
@@ -47,13 +48,15 @@ const BACKENDS: Readonly<Record<string, Backend>> = {
   postgres: sqlBackend('postgres'),
   mariadb: sqlBackend('mariadb'),
   mongodb: {
-    name: 'standalone MongoDB',
+    name: 'MongoDB replica set of one member',
     rate: 60,
-    withBackend: withStandaloneMongodb,
+    withBackend: withReplicaSet,
     module: `mongodb/${NESTJS_LOCKED}`,
-    peerSettings: 'journaled majority writes; the bare lock at the best of 1 and 5 ms',
+    peerSettings: 'journaled majority writes; the bare lock at the best of 5 and 20 ms',
     peers: (createCase) => ({
-      'bare lock with polling': createRetryVariants(createCase, 'mongodb/document', [1, 5]),
+      // Every waiter polls. If the interval is too short, their failed inserts delay the holder's release, so more callers
+      // wait and poll, until most of them time out.
+      'bare lock with polling': createRetryVariants(createCase, 'mongodb/document', [5, 20]),
     }),
   },
 };
@@ -91,7 +94,7 @@ function createBenchmark(backend: Backend): Benchmark {
 }
 
 async function measureLoad(subject: Subject, run: { url: string; rate: number; ms: number }): Promise<Metrics> {
-  const input = { ...subject, ...WORKLOAD, ...run, ms: WORKLOAD_WARM_UP_MS + run.ms };
+  const input = { ...subject, ...WORKLOAD, ...run, ms: WARM_UP_MS + run.ms };
   const barrier = new StartBarrier(input.processes);
   const logs = await Promise.all(
     Array.from({ length: input.processes }, (_, index) =>
@@ -102,7 +105,7 @@ async function measureLoad(subject: Subject, run: { url: string; rate: number; m
   assertNoViolations('two concurrent holders', overlaps, subject);
   const failures = new Set(logs.flat().flatMap(({ failure }) => failure ?? []));
   for (const failure of [...failures].slice(0, 3)) console.error(`  A call failed: ${failure}`);
-  const from = (await barrier.startAt) + WORKLOAD_WARM_UP_MS;
+  const from = (await barrier.startAt) + WARM_UP_MS;
   return { ...summariseRequests(logs, { ...WORKLOAD, from }), overlaps };
 }
 

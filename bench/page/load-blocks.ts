@@ -1,4 +1,5 @@
 import { formatRatio, formatTable, formatValue } from '../support/format.js';
+import { countFailedCalls } from '../support/samples.js';
 import { getCase, getMedian, getRatio, LOCKED } from './comparisons.js';
 
 const WAIT = 'wait p99 ms';
@@ -20,18 +21,26 @@ const wait = (benchmark: string, name: string): string => formatValue(Math.round
 
 export function renderWaits(): string {
   const rows = BACKENDS.flatMap(({ label, benchmark, peers }) => {
-    const times = (name: string): string[] => [
+    const countFailures = (name: string): number => countFailedCalls(getCase(benchmark, name));
+    const results = (name: string): string[] => [
       ...['handoff p50 ms', 'wait p50 ms'].map((metric) => getMedian(benchmark, name, metric).toFixed(1)),
       wait(benchmark, name),
+      countFailures(name).toLocaleString('en'),
     ];
     return [
-      [`${label}, ${getRate(benchmark)}`, `**${LOCKED}**`, ...times(LOCKED), ''],
+      [`${label}, ${getRate(benchmark)}`, `**${LOCKED}**`, ...results(LOCKED), ''],
       ...Object.entries(peers).map(([baseline, text]) => {
         const { variant } = getCase(benchmark, baseline);
-        const ratio = formatRatio(getRatio({ benchmark, baseline, subject: LOCKED, metric: WAIT }));
-        return ['', variant ? `${text}, ${variant}` : text, ...times(baseline), ratio];
+        const hasFailures = countFailures(baseline) + countFailures(LOCKED) > 0;
+        const ratio = hasFailures
+          ? 'none'
+          : formatRatio(getRatio({ benchmark, baseline, subject: LOCKED, metric: WAIT }));
+        return ['', variant ? `${text}, ${variant}` : text, ...results(baseline), ratio];
       }),
     ];
   });
-  return formatTable(['backend, requests/s', 'lock', 'handoff', 'median wait', 'p99 wait', 'ratio of p99'], rows);
+  return formatTable(
+    ['backend, requests/s', 'lock', 'handoff', 'median wait', 'p99 wait', 'failed calls', 'ratio of p99'],
+    rows,
+  );
 }

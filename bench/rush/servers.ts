@@ -2,7 +2,7 @@ import { TcpProxy } from '../../test/support/proxy/tcp-proxy.js';
 import { latency } from '../../test/support/proxy/toxics.js';
 import { startMysql } from '../../test/support/servers/mysql-server.js';
 import { type Server, startServer } from '../../test/support/servers/start-server.js';
-import { withStandaloneMongodb } from '../mongodb/mongodb.bench.js';
+import { withStandaloneMongodb } from '../mongodb/with-mongodb.js';
 import { withRedis } from '../redis/with-redis.js';
 import { withSqlServer } from '../sql/support/with-sql-server.js';
 import type { Metrics } from '../support/benchmark.js';

@@ -1,11 +1,20 @@
 import Table from 'cli-table3';
 import type { Benchmark } from './benchmark.js';
 import { formatRatio, formatValue } from './format.js';
-import { getLabel, getSpread, listRatios, listValues, type Samples, selectBestVariants } from './samples.js';
+import {
+  countFailedCalls,
+  FAILED_CALLS,
+  getLabel,
+  getSpread,
+  listRatios,
+  listValues,
+  type Samples,
+  selectBestVariants,
+} from './samples.js';
 import { median } from './statistics.js';
 
 /**
- * Prints the median of each metric, and its ratio to the first case.
+ * Prints the median of each metric, and its ratio to the first case unless a call of either case has failed.
  *
  * @param all whether to show all variants of each case instead of only the best
  */
@@ -15,10 +24,12 @@ export function printSamples(rows: readonly Samples[], better: Benchmark['better
   const names = [...new Set(rows.flatMap(({ metrics }) => Object.keys(metrics)))];
   const table = new Table({ head: ['', ...names], style: { head: [], border: [] } });
   for (const row of all ? rows : best) {
+    const hasRatios = baseline && row !== baseline && countFailedCalls(row) + countFailedCalls(baseline) === 0;
     const cells = names.map((name) => {
+      if (name === FAILED_CALLS) return `${formatValue(countFailedCalls(row))} in all`;
       const value = median(listValues(row, name).filter((each) => !Number.isNaN(each)));
       if (Number.isNaN(value)) return '';
-      const ratios = baseline && row !== baseline ? listRatios(row, baseline, name) : [NaN];
+      const ratios = hasRatios ? listRatios(row, baseline, name) : [NaN];
       return formatValue(value) + (ratios.every(Number.isFinite) ? `\n${formatRatio(getSpread(ratios))}` : '');
     });
     table.push([getLabel(row), ...cells]);

@@ -6,8 +6,8 @@ import type { AdapterSettings, LockAdapter } from '../../support/adapter.js';
 const DUPLICATE_KEY = 11_000;
 
 /**
- * Baseline for a lock in MongoDB: retries `insertOne` to acquire, and releases with `deleteOne`. It has the same write
- * concern as nestjs-locked, and no retryable writes either. It has no TTL index, so its locks never expire.
+ * Baseline for a lock in MongoDB: retries `insertOne` to acquire, and releases with `deleteOne`. On a replica set, it has
+ * the same write concern as nestjs-locked, and no retryable writes either. It has no TTL index, so its locks never expire.
  */
 export async function open({ url, waitMs, retryMs }: AdapterSettings): Promise<LockAdapter> {
   const client = await new MongoClient(url, {
