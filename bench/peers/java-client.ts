@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
+import type { Client } from '../fleet/client.js';
 import type { GrantLog } from '../support/workload.js';
-import type { Client } from './client.js';
 import type { JavaProgram } from './java-program.js';
 
 type PrintedGrant = readonly [worker: number, requested: number, granted: number, released: number];

@@ -5,21 +5,22 @@
 
 import { sendFourLetterCommand } from '../../test/support/servers/zookeeper-definition.js';
 import { ZookeeperServer } from '../../test/support/servers/zookeeper-server.js';
+import type { Client } from '../fleet/client.js';
+import type { Fleet } from '../fleet/fleet.js';
+import { Fleets } from '../fleet/fleets.js';
+import { getOwnLocks, startNodeClient } from '../fleet/node-client.js';
 import { withRedis } from '../redis/with-redis.js';
 import type { Benchmark, Measure } from '../support/benchmark.js';
 import { getChildFolder } from '../support/child.js';
 import { NESTJS_LOCKED } from '../support/subject.js';
 import { recordVersion } from '../support/versions.js';
-import type { Client } from './client.js';
-import { Fleet } from './fleet.js';
 import { startJavaClient } from './java-client.js';
 import { type JavaLibrary, prepareJavaProgram } from './java-program.js';
-import { startNodeClient } from './node-client.js';
-import { HANDOVER_OFF } from './node-client.work.js';
+import { measureWorkloads, warmUpWorkloads } from './workloads.js';
 
-const JAVA_WARM_UP_MS = 40_000;
-const NODE_WARM_UP_MS = 8_000;
-const OWN_KINDS = [NESTJS_LOCKED, HANDOVER_OFF];
+/** The warm-up on free keys. That on a busy key follows, and has a fixed number of locks. */
+const JAVA_WARM_UP_MS = 30_000;
+const NODE_WARM_UP_MS = 6_000;
 
 interface Comparison {
   readonly library: JavaLibrary;
@@ -32,24 +33,24 @@ interface Comparison {
 }
 
 function compare({ library, kinds, settings, module, withServer }: Comparison): Benchmark {
-  /** By library, or for nestjs-locked by build. */
-  const fleets = new Map<string, Fleet>();
+  const fleets = new Fleets();
+  const ownLocks = getOwnLocks(module);
+  const ownKinds = Object.keys(ownLocks);
   let startPeer: () => Client;
   let startOwn: () => Client;
 
-  const getFleet = async (name: string, start: () => Client, locks: readonly string[], ms: number): Promise<Fleet> => {
-    const known = fleets.get(name);
-    if (known) return known;
-    const fleet = new Fleet(start);
-    fleets.set(name, fleet);
-    process.stderr.write(`    warming up for ${String(ms / 1000)} s …\n`);
-    await fleet.warmUp(locks, ms);
-    return fleet;
-  };
-  const getPeerFleet = (): Promise<Fleet> => getFleet(library.name, startPeer, kinds, JAVA_WARM_UP_MS);
-  const getOwnFleet = (): Promise<Fleet> => getFleet(getChildFolder(), startOwn, OWN_KINDS, NODE_WARM_UP_MS);
+  const getPeerFleet = (): Promise<Fleet> =>
+    fleets.get(library.name, {
+      startClient: startPeer,
+      warmUp: (fleet) => warmUpWorkloads(fleet, kinds, JAVA_WARM_UP_MS),
+    });
+  const getOwnFleet = (): Promise<Fleet> =>
+    fleets.get(getChildFolder(), {
+      startClient: startOwn,
+      warmUp: (fleet) => warmUpWorkloads(fleet, ownKinds, NODE_WARM_UP_MS),
+    });
   const createCases = (locks: readonly string[], get: () => Promise<Fleet>): [string, Measure][] =>
-    locks.map((kind) => [kind, async ({ ms }) => await (await get()).measure(kind, ms)]);
+    locks.map((kind) => [kind, async ({ ms }) => await measureWorkloads(await get(), kind, ms)]);
 
   return {
     name: `${library.name}: one worker, 64 workers on their own keys, and 4 processes × 25 workers on one key`,
@@ -59,19 +60,18 @@ function compare({ library, kinds, settings, module, withServer }: Comparison): 
       for (const [name, text] of Object.entries(program.versions)) recordVersion(name, text);
       await withServer(async (url) => {
         startPeer = () => startJavaClient(program, url);
-        startOwn = () => startNodeClient(module, url);
+        startOwn = () => startNodeClient(ownLocks, url);
         try {
           // Both warm up before the first round, so that its cases are as close in time as those of the others.
           await getPeerFleet();
           await getOwnFleet();
           await runRounds();
         } finally {
-          await Promise.all([...fleets.values()].map((fleet) => fleet.stop()));
-          fleets.clear();
+          await fleets.stop();
         }
       });
     },
-    cases: Object.fromEntries([...createCases(kinds, getPeerFleet), ...createCases(OWN_KINDS, getOwnFleet)]),
+    cases: Object.fromEntries([...createCases(kinds, getPeerFleet), ...createCases(ownKinds, getOwnFleet)]),
   };
 }
 

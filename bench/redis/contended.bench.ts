@@ -1,42 +1,68 @@
+import { BUSY_KEY, type Fleet, WARM_UP_LOCKS_PER_PROCESS } from '../fleet/fleet.js';
+import { Fleets } from '../fleet/fleets.js';
+import { getOwnLocks, HANDOVER_OFF, startNodeClient } from '../fleet/node-client.js';
 import type { Benchmark, Measure } from '../support/benchmark.js';
-import { runInChild } from '../support/child.js';
-import { assertSafeGrants, countGrantsPerWorker, summariseGrants } from '../support/grant-metrics.js';
-import { StartBarrier } from '../support/start-barrier.js';
-import { assertLibraryGuarantee, CONTROL, NESTJS_LOCKED, type Subject } from '../support/subject.js';
-import { dropWarmUp, WORKLOAD_WARM_UP_MS } from '../support/warm-up.js';
-import { runWorkers } from './contended.work.js';
+import { getChildFolder } from '../support/child.js';
+import { countGrantsPerWorker, summariseGrants } from '../support/grant-metrics.js';
+import { assertLibraryGuarantee, CONTROL, NESTJS_LOCKED } from '../support/subject.js';
 import { withRedis } from './with-redis.js';
 
-const PROCESSES = 4;
-const WORKLOAD = { key: 'key', workers: 25, leaseMs: 10_000, waitMs: 15_000 };
-const RETRY_MS = [1, 10, 50];
+const { processes, workers } = BUSY_KEY;
+const SET_NX_LOCKS = Object.fromEntries(
+  [1, 10, 50].map((retryMs) => [`${String(retryMs)} ms`, { module: 'raw', retryMs }]),
+);
 
-const createCase =
-  (subject: Subject): Measure =>
-  ({ ms }) =>
-    withRedis(async ({ url }) => {
-      const barrier = new StartBarrier(PROCESSES);
-      const input = { ...subject, ...WORKLOAD, url, ms: WORKLOAD_WARM_UP_MS + ms };
-      const logs = await Promise.all(
-        Array.from({ length: PROCESSES }, () => runInChild('redis/contended.work', runWorkers, input, barrier)),
-      );
-      const starved = countGrantsPerWorker(logs, WORKLOAD.workers).filter((grants) => grants === 0).length;
-      assertSafeGrants(logs, subject);
-      assertLibraryGuarantee('a worker was starved', starved, subject);
-      return { ...summariseGrants(dropWarmUp(logs), { workers: WORKLOAD.workers, ms }), starved };
+export function redisContended(): Benchmark {
+  const fleets = new Fleets();
+  let url: string;
+
+  const getSetNxFleet = (): Promise<Fleet> =>
+    fleets.get('SET NX', {
+      startClient: () => startNodeClient(SET_NX_LOCKS, url),
+      // All retry intervals run the same code.
+      warmUp: (fleet) => fleet.warmUpBusyKey('10 ms'),
     });
+  const getOwnFleet = (): Promise<Fleet> =>
+    fleets.get(getChildFolder(), {
+      startClient: () => startNodeClient(getOwnLocks(NESTJS_LOCKED), url),
+      warmUp: async (fleet) => {
+        for (const kind of [HANDOVER_OFF, NESTJS_LOCKED]) await fleet.warmUpBusyKey(kind);
+      },
+    });
+  const createCase =
+    (getFleet: () => Promise<Fleet>, kind: string): Measure =>
+    async ({ ms }) => {
+      const logs = await (await getFleet()).measure(kind, BUSY_KEY, ms);
+      const starved = countGrantsPerWorker(logs, workers).filter((grants) => grants === 0).length;
+      assertLibraryGuarantee('a worker was starved', starved, { module: kind, retryMs: 0 });
+      return { ...summariseGrants(logs, { workers, ms }), starved };
+    };
 
-export const redisContended: Benchmark = {
-  name: `Redis, one key, ${String(PROCESSES)} processes × ${String(WORKLOAD.workers)} workers`,
-  settings:
-    'empty critical section; SET NX at the best of 1, 10 and 50 ms; nestjs-locked: 64 turns, 25 ms; checks mutual exclusion',
-  better: 'more',
-  cases: {
-    'raw SET NX PX': Object.fromEntries(
-      RETRY_MS.map((retryMs) => [`${String(retryMs)} ms`, createCase({ module: 'raw', retryMs })]),
-    ),
-    [NESTJS_LOCKED]: createCase({ module: NESTJS_LOCKED, retryMs: 0 }),
-    [`${NESTJS_LOCKED}, handover off`]: createCase({ module: NESTJS_LOCKED, retryMs: 0, handOver: false }),
-    'no lock': createCase({ module: CONTROL, retryMs: 0 }),
-  },
-};
+  return {
+    name: `Redis, one key, ${String(processes)} processes × ${String(workers)} workers`,
+    settings:
+      'empty critical section; SET NX at the best of 1, 10 and 50 ms; nestjs-locked: 64 turns, 25 ms; ' +
+      `warm-up: ${String(WARM_UP_LOCKS_PER_PROCESS)} locks per process; checks mutual exclusion`,
+    better: 'more',
+    around: (runRounds) =>
+      withRedis(async (server) => {
+        url = server.url;
+        try {
+          // Both warm up before the first round, so that its cases are as close in time as those of the others.
+          await getSetNxFleet();
+          await getOwnFleet();
+          await runRounds();
+        } finally {
+          await fleets.stop();
+        }
+      }),
+    cases: {
+      'raw SET NX PX': Object.fromEntries(
+        Object.keys(SET_NX_LOCKS).map((kind) => [kind, createCase(getSetNxFleet, kind)]),
+      ),
+      [NESTJS_LOCKED]: createCase(getOwnFleet, NESTJS_LOCKED),
+      [HANDOVER_OFF]: createCase(getOwnFleet, HANDOVER_OFF),
+      'no lock': createCase(getSetNxFleet, CONTROL),
+    },
+  };
+}

@@ -1,10 +1,7 @@
 import type { GrantLog } from './workload.js';
 
-/** How long a workload runs before its grants count, so that the compilers can optimise the code of that workload. */
-export const WORKLOAD_WARM_UP_MS = 1_000;
-
 /** Removes the grants of the warm-up. Check the safety properties first, on the complete logs. */
-export function dropWarmUp(logs: readonly GrantLog[], warmUpMs = WORKLOAD_WARM_UP_MS): GrantLog[] {
+export function dropWarmUp(logs: readonly GrantLog[], warmUpMs: number): GrantLog[] {
   return logs.map((log) => {
     const startAt = log.startAt + warmUpMs;
     const drop = (column: Float64Array): Float64Array => column.filter((_, i) => (log.granted[i] ?? NaN) >= startAt);
