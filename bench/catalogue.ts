@@ -1,5 +1,6 @@
 import { crowd } from './crowd/crowd.bench.js';
 import { loadBenchmarks } from './load/load.bench.js';
+import { lockedRoute } from './locked-route/locked-route.bench.js';
 import { moduleCost } from './module-cost/module-cost.bench.js';
 import { mongodbUncontended } from './mongodb/mongodb.bench.js';
 import { curator, redisson } from './peers/peers.bench.js';
@@ -10,6 +11,7 @@ import { sqlCpu } from './sql/cpu/cpu.bench.js';
 import { fenceRoundTrips } from './sql/fenced/added-trips.bench.js';
 import { sqlNewProducts } from './sql/fenced/new-products.bench.js';
 import { sqlNewKeys } from './sql/new-keys.bench.js';
+import { sqlBatch } from './sql/sale/batch.bench.js';
 import { sqlSale } from './sql/sale/sale.bench.js';
 import { sqliteUncontended } from './sqlite.bench.js';
 import type { Benchmark } from './support/benchmark.js';
@@ -17,11 +19,13 @@ import type { Benchmark } from './support/benchmark.js';
 /** All benchmarks, by the name that `npm run bench` accepts. */
 export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   'redis-new-keys': redisNewKeys,
-  'redis-contended': redisContended,
+  'redis-contended': redisContended(),
   'redis-module-cost': moduleCost(),
+  'redis-locked-route': lockedRoute(),
   'fence-round-trips': fenceRoundTrips,
   'postgres-sale': sqlSale('postgres'),
   'mariadb-sale': sqlSale('mariadb'),
+  'postgres-batch': sqlBatch('postgres'),
   'postgres-new-products': sqlNewProducts('postgres'),
   'mariadb-new-products': sqlNewProducts('mariadb'),
   'postgres-cpu': sqlCpu('postgres'),

@@ -7,10 +7,9 @@ import { PLAN } from './page/plan.js';
 import { writePage } from './page/write-page.js';
 import type { Benchmark } from './support/benchmark.js';
 import { measureCases } from './support/measure.js';
-import { getBuildLabel, withOtherBuild } from './support/other-build.js';
+import { getBuildLabel, listOwnCases, withOtherBuild } from './support/other-build.js';
 import { printSamples } from './support/report.js';
 import { runAll, type Task } from './support/run-all.js';
-import { NESTJS_LOCKED } from './support/subject.js';
 
 /** The options that page/plan.ts sets for each benchmark of the page. */
 const PLANNED_OPTIONS = ['rounds', 'seconds', 'only', 'compareWith'];
@@ -87,10 +86,11 @@ function createTask(name: string): Task {
       const bench = getBenchmark(name, compareWith);
       const rows = await measureCases(bench, { rounds, scale, only });
       printSamples(rows, bench.better, all);
-      const builds = [...compareWith.map(getBuildLabel), NESTJS_LOCKED].flatMap((build) =>
-        rows.filter((row) => row.case === build),
-      );
-      if (compareWith.length > 0 && builds.length > 1) printSamples(builds, bench.better, all);
+      for (const own of listOwnCases(bench)) {
+        const labels = [...compareWith.map((path) => getBuildLabel(own, path)), own];
+        const builds = labels.flatMap((label) => rows.filter((row) => row.case === label));
+        if (builds.length > 1) printSamples(builds, bench.better, all);
+      }
     },
   };
 }

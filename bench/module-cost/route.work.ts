@@ -1,35 +1,43 @@
-import { Controller, type DynamicModule, Get, Module } from '@nestjs/common';
-import { NestFactory } from '@nestjs/core';
+import {
+  type CallHandler,
+  Controller,
+  type DynamicModule,
+  type ExecutionContext,
+  Get,
+  type NestInterceptor,
+} from '@nestjs/common';
+import { APP_INTERCEPTOR } from '@nestjs/core';
+import type { Observable } from 'rxjs';
+import { serve } from '../http/serve.js';
+
+export interface RouteOptions {
+  readonly redisUrl: string;
+  /** Without `LockModule`, the process does not load the package. */
+  readonly hasModule: boolean;
+  /** Whether the application has a global interceptor of its own. */
+  readonly hasInterceptor: boolean;
+}
 
 @Controller()
 class EmptyController {
-  @Get()
+  @Get(':id')
   get(): string {
     return '';
   }
 }
 
-/**
- * Serves an empty route until the parent disconnects. It sends the parent its URL, and then answers each message with
- * the CPU time of this process, in µs.
- *
- * @param backend the URL for `LockModule`. Without it, the process does not load the package.
- */
-export async function serveEmptyRoute({ backend }: { readonly backend?: string }): Promise<string> {
-  const imports: DynamicModule[] = [];
-  if (backend) {
-    const { LockModule } = await import('nestjs-locked');
-    imports.push(LockModule.forRoot({ backend }));
+class PassThroughInterceptor implements NestInterceptor {
+  intercept(_: ExecutionContext, next: CallHandler): Observable<unknown> {
+    return next.handle();
   }
+}
 
-  @Module({ imports, controllers: [EmptyController] })
-  class AppModule {}
-
-  const app = await NestFactory.create(AppModule, { logger: ['error', 'warn'] });
-  await app.listen(0, '127.0.0.1');
-  process.on('message', () => {
-    const { user, system } = process.cpuUsage();
-    process.send?.(user + system);
-  });
-  return await app.getUrl();
+export async function serveEmptyRoute({ redisUrl, hasModule, hasInterceptor }: RouteOptions): Promise<string> {
+  const imports: DynamicModule[] = [];
+  if (hasModule) {
+    const { LockModule } = await import('nestjs-locked');
+    imports.push(LockModule.forRoot({ backend: redisUrl }));
+  }
+  const providers = hasInterceptor ? [{ provide: APP_INTERCEPTOR, useClass: PassThroughInterceptor }] : [];
+  return await serve({ imports, providers, controllers: [EmptyController] });
 }

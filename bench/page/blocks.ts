@@ -4,6 +4,7 @@ import { renderCrowdBlocks } from './crowd-blocks.js';
 import { renderFencedBlocks } from './fenced-blocks.js';
 import { renderHeadline } from './headline.js';
 import { renderWaits } from './load-blocks.js';
+import { renderLockedRoute } from './locked-route-block.js';
 import { renderModuleCost } from './module-cost-block.js';
 import { renderPeerBlocks } from './peer-blocks.js';
 import { PLAN } from './plan.js';
@@ -70,6 +71,7 @@ export function renderBlocks(): Record<string, string> {
     ...renderFencedBlocks(),
     ...renderPeerBlocks(),
     'module-cost': renderModuleCost(),
+    'locked-route': renderLockedRoute(),
     waits: renderWaits(),
     uncontended: renderComparisons(['backend', 'baseline, µs', `${LOCKED}, µs`], UNCONTENDED),
     throughput: renderComparisons(['workload', '`SET NX`, locks/s', `${LOCKED}, locks/s`], THROUGHPUT),

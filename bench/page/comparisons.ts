@@ -11,7 +11,7 @@ import { readResult } from './results.js';
 
 export const LOCKED = 'nestjs-locked';
 
-interface Comparison {
+export interface Comparison {
   readonly benchmark: string;
   readonly metric: string;
   /** The case with which `subject` is compared. */

@@ -1,31 +1,32 @@
-import { COST_METRICS, WITHOUT_MODULE } from '../module-cost/names.js';
+import { COST_METRICS, INTERCEPTED, PLAIN } from '../module-cost/names.js';
 import { formatRatio, formatTable, formatValue } from '../support/format.js';
 import { listValues } from '../support/samples.js';
 import { median } from '../support/statistics.js';
-import { getCase, getMedian, getRatio, LOCKED } from './comparisons.js';
+import { type Comparison, getCase, getMedian, getRatio, LOCKED } from './comparisons.js';
 import { readResult } from './results.js';
 
-const BENCHMARK = 'redis-module-cost';
+const benchmark = 'redis-module-cost';
 
-const ROWS = {
-  'modules imported': COST_METRICS.modules,
-  'time of the imports, ms': COST_METRICS.importTime,
-  'CPU time of a request, µs': COST_METRICS.cpu,
+const ROWS: Readonly<Record<string, Comparison>> = {
+  'modules imported': { benchmark, ...PLAIN, metric: COST_METRICS.modules },
+  'time of the imports, ms': { benchmark, ...PLAIN, metric: COST_METRICS.importTime },
+  'CPU time of a request, µs': { benchmark, ...PLAIN, metric: COST_METRICS.cpu },
+  'the same with another global interceptor, µs': { benchmark, ...INTERCEPTED, metric: COST_METRICS.cpu },
 };
 
 /** Subtracts the results of the same round, as a ratio divides them. */
-function getAddedCost(metric: string): number {
-  const alone = listValues(getCase(BENCHMARK, WITHOUT_MODULE), metric);
-  return median(listValues(getCase(BENCHMARK, LOCKED), metric).map((value, round) => value - (alone[round] ?? NaN)));
+function getAddedCost({ baseline, subject, metric }: Comparison): number {
+  const alone = listValues(getCase(benchmark, baseline), metric);
+  return median(listValues(getCase(benchmark, subject), metric).map((value, round) => value - (alone[round] ?? NaN)));
 }
 
 export function renderModuleCost(): string {
-  const rows = Object.entries(ROWS).map(([label, metric]) => {
-    const alone = getMedian(BENCHMARK, WITHOUT_MODULE, metric);
-    const added = getAddedCost(metric);
-    const ratio = getRatio({ benchmark: BENCHMARK, metric, baseline: WITHOUT_MODULE, subject: LOCKED });
-    return [label, formatValue(alone), formatValue(added), formatRatio(ratio)];
-  });
-  const version = readResult(BENCHMARK)?.versions['@nestjs/core'] ?? '';
+  const rows = Object.entries(ROWS).map(([label, comparison]) => [
+    label,
+    formatValue(getMedian(benchmark, comparison.baseline, comparison.metric)),
+    formatValue(getAddedCost(comparison)),
+    formatRatio(getRatio(comparison)),
+  ]);
+  const version = readResult(benchmark)?.versions['@nestjs/core'] ?? '';
   return formatTable(['cost', `NestJS ${version} alone`, `added by ${LOCKED}`, 'ratio'], rows);
 }

@@ -35,6 +35,7 @@ export const PLAN: readonly PlanEntry[] = [
   { ...entry('redis-new-keys', '', 'ioredis', '@verrou/core'), runs: 3, rounds: 5 },
   { ...entry('redis-contended', LOCKED), runs: 3, rounds: 2 },
   { ...entry('redis-module-cost', '', '@nestjs/core'), rounds: 7 },
+  { ...entry('redis-locked-route', ''), rounds: 7 },
   { ...entry('fence-round-trips', '', 'pg', 'mysql2', 'typeorm'), rounds: 1 },
   sale('postgres-sale'),
   sale('mariadb-sale'),

@@ -9,7 +9,7 @@ export interface Scale {
 
 export type Measure = (scale: Scale) => Promise<Metrics>;
 
-/** One case with several settings. The variant with the best median represents the case. */
+/** One case with several settings. The best variant represents the case. */
 export type Variants = Readonly<Record<string, Measure>>;
 
 /** Cases that are measured in interleaved rounds, so that changes in the machine's speed affect all of them. */
@@ -23,6 +23,8 @@ export interface Benchmark {
   readonly around?: (runRounds: () => Promise<void>) => Promise<void>;
   /** Whether each case stands alone, so that `--only` can leave out the first. */
   readonly hasIndependentCases?: boolean;
+  /** The cases that `--compare-with` repeats with another build. Default: the case named `nestjs-locked`. */
+  readonly ownCases?: readonly string[];
   /** The cases by row label. The first is the baseline with which the others are compared. */
   readonly cases: Readonly<Record<string, Measure | Variants>>;
 }

@@ -6,20 +6,25 @@ import type { Benchmark, Measure } from './benchmark.js';
 import { startChildrenFrom } from './child.js';
 import { NESTJS_LOCKED } from './subject.js';
 
-export const getBuildLabel = (path: string): string => `${NESTJS_LOCKED}, ${path}`;
+export const getBuildLabel = (name: string, path: string): string => `${name}, ${path}`;
+export const listOwnCases = ({ ownCases = [NESTJS_LOCKED] }: Benchmark): readonly string[] => ownCases;
 
 const COMPILED = fileURLToPath(new URL('../../', import.meta.url));
 
 /**
- * Adds a case that runs the `nestjs-locked` case of the benchmark with another build of the library.
+ * Adds cases that repeat the benchmark's `ownCases` with another build of the library.
  *
  * @param path the result of `npm pack`, or a checkout that has been built
  */
 export function withOtherBuild(bench: Benchmark, path: string): Benchmark {
-  const measure = bench.cases[NESTJS_LOCKED];
-  if (typeof measure !== 'function') throw new Error(`"${bench.name}" has no case named ${NESTJS_LOCKED} to compare.`);
-  const measureOther: Measure = (scale) => startChildrenFrom(unpack(path), () => measure(scale));
-  return { ...bench, cases: { ...bench.cases, [getBuildLabel(path)]: measureOther } };
+  const cases = { ...bench.cases };
+  for (const name of listOwnCases(bench)) {
+    const measure = bench.cases[name];
+    if (typeof measure !== 'function') throw new Error(`"${bench.name}" has no case named ${name} to compare.`);
+    const measureOther: Measure = (scale) => startChildrenFrom(unpack(path), () => measure(scale));
+    cases[getBuildLabel(name, path)] = measureOther;
+  }
+  return { ...bench, cases };
 }
 
 /**

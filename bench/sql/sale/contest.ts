@@ -1,12 +1,13 @@
 import type { ChildProcess } from 'node:child_process';
 import type { TcpProxy } from '../../../test/support/proxy/tcp-proxy.js';
+import type { SqlEngine } from '../../../test/support/servers/sql-engines.js';
 import { getChildFolder, receive, startChild, stopChild } from '../../support/child.js';
 import { monotonicMs } from '../../support/monotonic.js';
-import { DELAY } from '../fenced/wire.js';
+import { DELAY, withProxiedServers } from '../fenced/wire.js';
 import { findDifferences } from './accounts.js';
 import { CASES, type Contestant, PROCESSES } from './names.js';
 import { type SaleLog, serveWorkloads, type Workload } from './sale.work.js';
-import { takeStored } from './tables.js';
+import { createSaleTables, takeStored } from './tables.js';
 
 const WARM_UP = { buyers: 20, ms: 1_500 };
 /** Time for the start message to reach all processes. */
@@ -15,6 +16,8 @@ const START_DELAY_MS = 20;
 export interface Crowd {
   /** The number of callers in all processes together. */
   readonly buyers: number;
+  /** If set, this many buyers per second arrive at random, and `buyers` only limits the number of processes. */
+  readonly rate?: number;
   readonly ms: number;
   readonly hasBadItems?: boolean;
 }
@@ -74,7 +77,7 @@ export class Contest {
   }
 
   async #sell(fleet: readonly ChildProcess[], contestants: readonly Contestant[], crowd: Crowd): Promise<CrowdLog> {
-    const { buyers, ms, hasBadItems = false } = crowd;
+    const { buyers, rate, ms, hasBadItems = false } = crowd;
     const children = fleet.slice(0, buyers);
     const ask = (message: Workload | number): Promise<unknown[]> =>
       Promise.all(
@@ -83,7 +86,7 @@ export class Contest {
           return receive(child);
         }),
       );
-    await ask({ contestants, callers: buyers / children.length, hasBadItems, retryMs: getRetryMs(buyers), ms });
+    await ask({ contestants, callers: buyers / children.length, rate, hasBadItems, retryMs: getRetryMs(buyers), ms });
     const startAt = monotonicMs() + START_DELAY_MS;
     const logs = (await ask(startAt)) as SaleLog[];
     const calls = logs.flatMap((log) => log.calls);
@@ -96,4 +99,17 @@ export class Contest {
     }
     return { startAt, calls, reads: logs.flatMap((log) => log.reads) };
   }
+}
+
+/** Runs `work` with a contest on new servers. */
+export function withContest(engine: SqlEngine, work: (contest: Contest) => Promise<void>): Promise<void> {
+  return withProxiedServers(engine, [], async ({ url, database, redis }) => {
+    await createSaleTables(url);
+    const contest = new Contest(url, database, redis);
+    try {
+      await work(contest);
+    } finally {
+      await contest.close();
+    }
+  });
 }

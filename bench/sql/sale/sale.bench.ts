@@ -1,10 +1,10 @@
 import type { SqlEngine } from '../../../test/support/servers/sql-engines.js';
 import type { Benchmark, Metrics } from '../../support/benchmark.js';
 import { median, percentile } from '../../support/statistics.js';
-import { DELAY_MS, withProxiedServers } from '../fenced/wire.js';
+import { DELAY_MS } from '../fenced/wire.js';
 import { ENGINE_NAMES } from '../support/cases.js';
 import type { Call } from './accounts.js';
-import { Contest, type Crowd } from './contest.js';
+import { type Contest, type Crowd, withContest } from './contest.js';
 import {
   ALONE_METRICS,
   BAD_ITEMS_METRIC,
@@ -17,14 +17,17 @@ import {
   PROCESSES,
   type Quantity,
 } from './names.js';
-import { createSaleTables } from './tables.js';
 
 /** Precedes each measurement, so that the queues have formed. */
-const LEAD_MS = 200;
+export const LEAD_MS = 200;
 
-const getDuration = ({ startedAt, endedAt }: Pick<Call, 'startedAt' | 'endedAt'>): number => endedAt - startedAt;
+export const getDuration = ({ startedAt, endedAt }: Pick<Call, 'startedAt' | 'endedAt'>): number => endedAt - startedAt;
 
-async function measureCrowd(contest: Contest, contestant: Contestant, crowd: Crowd): Promise<Record<Quantity, number>> {
+export async function measureCrowd(
+  contest: Contest,
+  contestant: Contestant,
+  crowd: Crowd,
+): Promise<Record<Quantity, number>> {
   const { startAt, calls, reads } = await contest.run([contestant], { ...crowd, ms: LEAD_MS + crowd.ms });
   if (crowd.hasBadItems && calls.every(({ error }) => error === undefined))
     throw new Error(`${CASES[contestant]} was too slow to reach a bad item. Measure for longer.`);
@@ -72,14 +75,9 @@ export function sqlSale(engine: SqlEngine): Benchmark {
       'read: another product, through the same pool; checks the stock, the orders and the result of every call',
     better: 'more',
     around: (runRounds) =>
-      withProxiedServers(engine, [], async ({ url, database, redis }) => {
-        await createSaleTables(url);
-        contest = new Contest(url, database, redis);
-        try {
-          await runRounds();
-        } finally {
-          await contest.close();
-        }
+      withContest(engine, (started) => {
+        contest = started;
+        return runRounds();
       }),
     cases: Object.fromEntries(
       Object.entries(CASES).map(([contestant, name]) => [
