@@ -1,10 +1,14 @@
 import { availableParallelism, cpus } from 'node:os';
 import { compare } from './comparison/compare.js';
+import { compareFailover } from './comparison/failover/compare-failover.js';
+import { renderResults, renderSentence } from './comparison/failover/render.js';
+import { hasFailed } from './comparison/failover/result.js';
 import { formatComparisonCell } from './comparison/section.js';
 import { getRunSettings, runFault, type Run, type RunOptions } from './harness.js';
 import { readOptions } from './options.js';
 import { showProgress } from './report/progress.js';
 import { formatRun, formatReplayCommand } from './report/format-run.js';
+import { replaceBlock } from './report/replace-block.js';
 import { ResultStore } from './report/result-store.js';
 import { runAndStore } from './report/run-and-store.js';
 import { currentSource, findSource, hashMeasuredCode, ReportError, type Source } from './report/source.js';
@@ -18,6 +22,7 @@ try {
   const source = options.report && (options.faults.length > 0 || options.compare) ? currentSource() : undefined;
   if (options.faults.length > 0) await runMatrix(source);
   if (options.compare) await runComparison(source ?? findSource(console.error));
+  if (options.compareFailover) await runFailoverComparison(findSource(console.error));
   if (options.report) {
     writeReport(source?.lib ?? hashMeasuredCode(options.commit ?? 'HEAD'), store);
     console.log('Wrote docs/reference/faults.md, its related files, and the figures in README.md.');
@@ -73,4 +78,15 @@ async function runAndPrint(runOptions: RunOptions): Promise<Run> {
 async function runComparison(source: Source | undefined): Promise<void> {
   const results = await compare(options.seeds[0]!, (cell) => console.log(formatComparisonCell(cell)));
   if (source) store.saveComparison({ ...source, ...results });
+}
+
+async function runFailoverComparison(source: Source | undefined): Promise<void> {
+  const comparison = await compareFailover(options.seeds[0]!, console.log);
+  const sentence = renderSentence(comparison);
+  console.log(sentence);
+  if (hasFailed(comparison)) process.exitCode = 1;
+  if (!source) return;
+  replaceBlock('docs/reference/comparison.md', 'failover figures', renderResults(comparison, source));
+  replaceBlock('README.md', 'failover figures', sentence);
+  console.log('Wrote the failover figures in docs/reference/comparison.md and README.md.');
 }

@@ -1,4 +1,4 @@
-import { Command, InvalidArgumentError } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { FAULTS } from './faults/index.js';
 import type { Fault } from './faults/fault.js';
 import { ALL_BACKENDS, BACKENDS } from './backends/index.js';
@@ -14,6 +14,8 @@ export interface Options {
   readonly processes: number | undefined;
   readonly leaseMs: number | undefined;
   readonly compare: boolean;
+  /** Whether to run the comparison in a planned Sentinel failover, which writes its own results to the manual. */
+  readonly compareFailover: boolean;
   readonly report: boolean;
   /** The commit whose stored results are rendered. */
   readonly commit: string | undefined;
@@ -23,7 +25,7 @@ interface Flags {
   readonly backend?: readonly string[];
   readonly fault?: readonly string[];
   readonly all?: true;
-  readonly compare?: true;
+  readonly compare?: true | 'failover';
   readonly report?: true;
   readonly commit?: string;
   readonly seed: number;
@@ -40,6 +42,7 @@ const EPILOGUE = `
 Exit codes: 0 if no rule was violated, 1 if a rule was violated, 2 if the harness could not run.
 
 Examples: npm run faults -- --backend redis --fault pause --seed 7 --minutes 1
+          npm run faults -- --compare failover
           npm run faults -- --all --compare --report`;
 
 /** Parses the command line. Exits with code 2 if it is invalid, and with code 0 after `--help`. */
@@ -54,7 +57,13 @@ export function readOptions(argv: readonly string[]): Options {
     )
     .option('--fault <names...>', `faults to inject: ${FAULTS.map(({ id, name }) => `${name} (${id})`).join(', ')}`)
     .option('--all', 'run every fault on every backend; downloads MongoDB and Cassandra')
-    .option('--compare', 'run the comparison with redlock, redis-semaphore and Verrou')
+    .addOption(
+      new Option(
+        '--compare [scenario]',
+        'run the comparison with redlock, redis-semaphore and Verrou; with "failover", compare them in a planned ' +
+          'Sentinel failover instead, and write the results to docs/reference/comparison.md and README.md',
+      ).choices(['failover']),
+    )
     .option('--seed <number>', 'seed of the first run', parseSeed, 1)
     .option('--seeds <number>', 'number of runs per fault and backend, with consecutive seeds', parsePositiveInteger, 1)
     .option('--minutes <number>', 'duration of each run (default: 3 to 10 s, as in test:all)', parseMinutes)
@@ -75,6 +84,8 @@ export function readOptions(argv: readonly string[]): Options {
     program.error('error: nothing is selected. Pass --backend, --fault, --all or --compare.');
   if (flags.commit !== undefined && (hasSelection ?? flags.compare))
     program.error('error: --commit selects stored results, and cannot be combined with new runs. Pass only --report.');
+  if (flags.compare === 'failover' && (hasSelection ?? flags.report ?? flags.minutes ?? flags.lease ?? flags.processes))
+    program.error('error: --compare failover has fixed settings and writes its own results. Add only --seed.');
   if (flags.report && flags.lease !== undefined) {
     program.error('error: the report describes the default leases. Remove --lease or --report.');
   }
@@ -102,7 +113,8 @@ export function readOptions(argv: readonly string[]): Options {
     ms: flags.minutes === undefined ? undefined : Math.round(flags.minutes * 60_000),
     processes: flags.processes,
     leaseMs: flags.lease,
-    compare: flags.compare ?? false,
+    compare: flags.compare === true,
+    compareFailover: flags.compare === 'failover',
     report: flags.report ?? false,
     commit: flags.commit,
   };

@@ -1,5 +1,3 @@
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { pollUntil } from '../../../support/timing/poll-until.js';
 import { ReportError, type Source } from '../report/source.js';
@@ -10,6 +8,7 @@ import type { Library } from './library.js';
 import type { Comparison, ComparisonCell } from './result.js';
 import { runCell } from './run-cell.js';
 import { PROCESSES } from './settings.js';
+import { readVersions } from './versions.js';
 
 const START_TIMEOUT_MS = 60_000;
 
@@ -32,7 +31,7 @@ export async function compare(
   assertControlFailed(cells);
 
   return await withContests(LIBRARIES, seed, async (contests) => {
-    const versions = await readVersions(contests[0]!);
+    const versions = await readVersions(contests[0]!.server);
     const delays = monitorEventLoopDelay();
     delays.enable();
     for (const fault of COMPARISON_FAULTS) await run(contests, fault);
@@ -67,19 +66,4 @@ export function assertControlFailed(cells: readonly ComparisonCell[]): void {
   const injections = control && 'injections' in control ? control.injections : [];
   if (injections.length > 0 && injections.every(({ overlapped, lostUpdate }) => overlapped && lostUpdate)) return;
   throw new ReportError('The control without a lock showed no overlap or no lost update. Fix the measurements.');
-}
-
-async function readVersions({ server }: Contest): Promise<Record<string, string>> {
-  const info = await server.administer((admin) => admin.info('server'));
-  const versions: Record<string, string> = {
-    Redis: /redis_version:(\S+)/.exec(info)![1]!,
-    ioredis: readVersion('node_modules/ioredis'),
-  };
-  for (const { name, folder } of LIBRARIES) if (folder) versions[name] = readVersion(folder);
-  return versions;
-}
-
-function readVersion(folder: string): string {
-  const { version } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as { version: string };
-  return version.replace(/^v/, '');
 }

@@ -9,7 +9,15 @@ export interface Hold {
 }
 
 /** Tries to acquire the lock, runs the work and releases the lock. The caller repeats the call if it fails. */
-export type WithLock = (work: (hold: Hold) => Promise<void>) => Promise<unknown>;
+export type WithLock = (key: string, work: (hold: Hold) => Promise<void>) => Promise<unknown>;
+
+export interface Timing {
+  readonly leaseMs: number;
+  /** How often the other libraries extend a lock. nestjs-locked always renews after a third of the lease. */
+  readonly renewalMs: number;
+  /** The delay between the attempts of a library that polls. */
+  readonly retryMs: number;
+}
 
 /** One library in one configuration. */
 export interface Library {
@@ -21,5 +29,5 @@ export interface Library {
   /** The Redis key of the lock. Absent for the control, which takes no lock. */
   readonly redisKey?: string;
   /** Runs in a worker process. */
-  open(client: Redis): Promise<WithLock>;
+  open(client: Redis, timing: Timing): Promise<WithLock>;
 }

@@ -4,9 +4,9 @@ import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import type { Redis } from 'ioredis';
-import type { Hold, Library } from './library.js';
+import type { Hold, Library, Timing } from './library.js';
 import type { RedlockClient, RedlockModule, VerrouModule, VerrouRedisModule } from './peers.types.js';
-import { KEY, LEASE_MS, RENEWAL_MS, RETRY_MS } from './settings.js';
+import { KEY } from './settings.js';
 
 export const redlockUsing: Library = {
   name: 'redlock, using()',
@@ -16,9 +16,9 @@ export const redlockUsing: Library = {
     'caller retries, because retries inside redlock would delay the signal and count the wait against the lease. ' +
     'The signal aborts when an extension fails after the expiry, so up to one command timeout late.',
   redisKey: KEY,
-  async open(client) {
-    const redlock = await createRedlock(client);
-    return (work) => redlock.using([KEY], LEASE_MS, (signal) => work({ isHeld: () => !signal.aborted }));
+  async open(client, timing) {
+    const redlock = await createRedlock(client, timing);
+    return (key, work) => redlock.using([key], timing.leaseMs, (signal) => work({ isHeld: () => !signal.aborted }));
   },
 };
 
@@ -29,12 +29,12 @@ export const redlockExtend: Library = {
     '`acquire()` with the same settings. The application calls `extend()` on a timer, and the holder stops when an ' +
     'extension fails or `lock.expiration` has passed.',
   redisKey: KEY,
-  async open(client) {
-    const redlock = await createRedlock(client);
-    return async (work) => {
-      let lock = await redlock.acquire([KEY], LEASE_MS);
-      await extendDuring(work, {
-        extend: async () => void (lock = await lock.extend(LEASE_MS)),
+  async open(client, timing) {
+    const redlock = await createRedlock(client, timing);
+    return async (key, work) => {
+      let lock = await redlock.acquire([key], timing.leaseMs);
+      await extendDuring(work, timing, {
+        extend: async () => void (lock = await lock.extend(timing.leaseMs)),
         isExpired: () => lock.expiration <= Date.now(),
       });
       await lock.release();
@@ -49,13 +49,15 @@ export const redisSemaphore: Library = {
     '`Mutex` with `refreshInterval` and `onLockLost`, and the holder checks `isAcquired`. A refresh that fails with ' +
     'an error is an unhandled rejection; the application catches it and stops the holder.',
   redisKey: `mutex:${KEY}`,
-  async open(client) {
+  async open(client, timing) {
     const { Mutex } = await import('redis-semaphore');
-    return async (work) => {
+    return async (key, work) => {
       let isLost = false;
       const onLockLost = (): void => void (isLost = true);
-      const mutex = new Mutex(client, KEY, {
-        ...{ lockTimeout: LEASE_MS, refreshInterval: RENEWAL_MS, retryInterval: RETRY_MS },
+      const mutex = new Mutex(client, key, {
+        lockTimeout: timing.leaseMs,
+        refreshInterval: timing.renewalMs,
+        retryInterval: timing.retryMs,
         onLockLost,
       });
       await mutex.acquire();
@@ -74,34 +76,35 @@ export const verrou: Library = {
     'The Redis driver. Verrou does not extend locks automatically, so the application calls `extend()` on a timer. ' +
     'The holder stops when an extension fails or `isExpired()` is true.',
   redisKey: KEY,
-  async open(connection) {
+  async open(connection, timing) {
     const { Verrou } = await importTool<VerrouModule>('@verrou/core');
     const { redisStore } = await importTool<VerrouRedisModule>('@verrou/core/drivers/redis');
     const locks = new Verrou({ default: 'redis', stores: { redis: { driver: redisStore({ connection }) } } });
-    return async (work) => {
-      const lock = locks.createLock(KEY, LEASE_MS);
-      if (!(await lock.acquire({ retry: { delay: RETRY_MS } }))) return;
-      await extendDuring(work, lock);
+    return async (key, work) => {
+      const lock = locks.createLock(key, timing.leaseMs);
+      if (!(await lock.acquire({ retry: { delay: timing.retryMs } }))) return;
+      await extendDuring(work, timing, lock);
       await lock.release();
     };
   },
 };
 
-async function createRedlock(client: Redis): Promise<RedlockClient> {
+async function createRedlock(client: Redis, timing: Timing): Promise<RedlockClient> {
   const { default: Redlock } = await importUntyped<RedlockModule>('redlock');
-  return new Redlock([client], { retryCount: 0, automaticExtensionThreshold: LEASE_MS - RENEWAL_MS });
+  return new Redlock([client], { retryCount: 0, automaticExtensionThreshold: timing.leaseMs - timing.renewalMs });
 }
 
 /** Runs the work, and extends the lock until the work ends or an extension fails. */
 async function extendDuring(
   work: (hold: Hold) => Promise<void>,
+  timing: Timing,
   lock: { extend(): Promise<void>; isExpired(): boolean },
 ): Promise<void> {
   const done = new AbortController();
   let isExtending = true;
   const keepExtending = async (): Promise<never> => {
     for (;;) {
-      await sleep(RENEWAL_MS, undefined, { signal: done.signal });
+      await sleep(timing.renewalMs, undefined, { signal: done.signal });
       await lock.extend();
     }
   };

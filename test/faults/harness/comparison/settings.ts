@@ -1,5 +1,6 @@
 /* The settings of the comparison. They are the same for every library. */
 import type { RedisOptions } from 'ioredis';
+import type { Timing } from './library.js';
 
 export const KEY = 'counter';
 export const PROCESSES = 3;
@@ -10,6 +11,7 @@ export const LEASE_MS = 1_000;
 export const RENEWAL_MS = Math.round(LEASE_MS / 3);
 /** The delay between attempts to acquire. It is the shortest default of these libraries, that of redis-semaphore. */
 export const RETRY_MS = 10;
+export const TIMING: Timing = { leaseMs: LEASE_MS, renewalMs: RENEWAL_MS, retryMs: RETRY_MS };
 /** Without a command timeout, an extension that gets no reply would hang, and its library could not report that. */
 export const CONNECTION = { commandTimeout: LEASE_MS / 4 } as const satisfies RedisOptions;
 

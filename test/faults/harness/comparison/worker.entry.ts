@@ -8,7 +8,7 @@ import type { RegisterRequest } from '../workload/register-server.js';
 import { LIBRARIES, noLock } from './libraries.js';
 import type { Hold } from './library.js';
 import type { HarnessReply, WorkerMessage } from './messages.js';
-import { CONNECTION, KEY, RETRY_MS, UPDATE_MS } from './settings.js';
+import { CONNECTION, KEY, RETRY_MS, TIMING, UPDATE_MS } from './settings.js';
 
 const [name, url = '', seed] = process.argv.slice(2);
 const random = createSeededRandom(Number(seed));
@@ -63,10 +63,10 @@ process.on('SIGTERM', () => {
 });
 
 const library = [...LIBRARIES, noLock].find((candidate) => candidate.name === name)!;
-const withLock = await library.open(new Redis(url, CONNECTION).on('error', onError));
+const withLock = await library.open(new Redis(url, CONNECTION).on('error', onError), TIMING);
 for (;;) {
   let pauseMs = RETRY_MS;
-  await withLock(async (hold) => {
+  await withLock(KEY, async (hold) => {
     await work(hold);
     hasWorked = true;
     // Longer than the retry delay, so that a library without a queue also lets the other processes in.

@@ -1,8 +1,5 @@
-import { readFileSync, writeFileSync } from 'node:fs';
 import { type Cell, countOutcome } from './cell.js';
-import { ReportError } from './source.js';
-
-const MARKED = /(<!-- fault figures -->\s*)[^]*?(\s*<!-- \/fault figures -->)/;
+import { replaceBlock } from './replace-block.js';
 
 /**
  * Replaces the paragraph between the markers in README.md.
@@ -10,16 +7,10 @@ const MARKED = /(<!-- fault figures -->\s*)[^]*?(\s*<!-- \/fault figures -->)/;
  * @throws ReportError if the markers are missing
  */
 export function updateReadme(path: string, cells: readonly Cell[]): void {
-  const text = readFileSync(path, 'utf8');
-  if (!MARKED.test(text)) {
-    throw new ReportError(
-      `${path} has no place for the figures. Add <!-- fault figures --> and <!-- /fault figures -->.`,
-    );
-  }
   const paragraph = [
     `The [fault tests](docs/reference/faults.md) kill processes, cut networks and restart servers. Of ${cells.length} combinations of`,
     `fault and backend, ${countOutcome(cells, 'passed')} keep every rule. In ${countOutcome(cells, 'limited')} the backend itself cannot keep a rule, for example because it loses its`,
     `data${countOutcome(cells, 'failed') > 0 ? ', and the rest failed' : ''} (\`npm run faults -- --all\`).`,
   ].join('\n');
-  writeFileSync(path, text.replace(MARKED, `$1${paragraph}$2`));
+  replaceBlock(path, 'fault figures', paragraph);
 }
