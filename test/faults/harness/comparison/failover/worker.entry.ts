@@ -52,6 +52,8 @@ process.on('unhandledRejection', () => undefined);
 process.on('disconnect', () => process.exit());
 
 const withLock = await CONTENDERS[index]!.open(connection);
+// Connects and loads the scripts, so that all libraries begin the traffic in the same state.
+await withLock(`${index}:warm-up:${slot}`, () => Promise.resolve());
 send({ op: 'ready' });
 await once(process, 'message');
 process.once('message', () => send({ op: 'report', holds }));
