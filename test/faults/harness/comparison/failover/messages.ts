@@ -9,7 +9,9 @@ export interface WorkerConfig {
   readonly seed: number;
 }
 
-/** From the harness to a worker. The worker sends nothing between the two, so the harness cannot delay its traffic. */
-export type Command = 'start' | 'report';
+/** From the harness to a worker. A worker never waits for the harness during its traffic. */
+export type Command = 'start' | 'announce-next-grant' | 'report';
 
-export type WorkerMessage = { readonly op: 'ready' } | { readonly op: 'report'; readonly holds: readonly KeyHold[] };
+export type WorkerMessage =
+  | { readonly op: 'ready' | 'granted' }
+  | { readonly op: 'report'; readonly holds: readonly KeyHold[] };

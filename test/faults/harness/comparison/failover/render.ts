@@ -16,7 +16,7 @@ const CONDITIONS = `### Conditions
 - **Traffic:** each library has ${PROCESSES} processes, which make the same seeded calls, ${CALLS_PER_SECOND} per process and second on average. A call
   waits for one of ${KEYS} keys, and holds it for up to ${count(MAX_HOLD_MS)} ms. Every ${CHECK_MS} ms, the holder asks its library whether it still
   holds the lock, and stops if not. A call that fails before its grant is repeated, and such failures are not counted. The
-  traffic runs from ${MARGIN_MS / 1_000} s before the failover until ${MARGIN_MS / 1_000} s after the old master has become a replica.
+  traffic runs for at least ${MARGIN_MS / 1_000} s before the failover, and as long after the old master has become a replica.
 - **nestjs-locked** has \`redis({ connection })\` and its default options, including a lease of ${TIMING.leaseMs / 1_000} s.
 - **The other libraries** are used [as in the fault tests](faults.md#conditions), with the same lease, and poll every ${TIMING.retryMs} ms. They
   extend their locks every ${TIMING.renewalMs} ms, so they can notice a loss sooner than nestjs-locked. redlock runs with \`extend()\`,

@@ -31,7 +31,7 @@ export async function runRound(procedure: Procedure, seed: number): Promise<Roun
     await Promise.all(groups.map((workers) => workers.untilReady()));
     await prepare(deployment);
     for (const workers of groups) workers.startTraffic();
-    const timeline = await failOver(deployment, procedure);
+    const timeline = await failOver(deployment, procedure, groups);
     const outcomes = await Promise.all(groups.map((workers) => readOutcome(workers, timeline)));
     return { procedure, outcomes: new Map(outcomes), versions: await readVersions(await deployment.master()) };
   } finally {
@@ -51,9 +51,15 @@ async function prepare(deployment: RedisSentinel): Promise<void> {
   for (const sentinel of deployment.sentinels) await sentinel.useDefaultTiming(deployment.masterName);
 }
 
-async function failOver(deployment: RedisSentinel, procedure: Procedure): Promise<Timeline> {
+async function failOver(
+  deployment: RedisSentinel,
+  procedure: Procedure,
+  groups: readonly Workers[],
+): Promise<Timeline> {
+  const untilAllGetLocks = () => Promise.all(groups.map((workers) => workers.untilEveryProcessGetsLock()));
   const oldMaster = await deployment.master();
   const newMaster = deployment.servers.find((server) => server !== oldMaster)!;
+  await untilAllGetLocks();
   await sleep(MARGIN_MS);
   const startedAt = now();
   await procedure.run(deployment, oldMaster, newMaster);
@@ -61,6 +67,7 @@ async function failOver(deployment: RedisSentinel, procedure: Procedure): Promis
     (await readRole(oldMaster)) === 'slave' && (await readRole(newMaster)) === 'master';
   await pollUntil('the servers have swapped their roles', haveSwapped, DEMOTION_TIMEOUT_MS);
   const demotedAt = now();
+  await untilAllGetLocks();
   await sleep(MARGIN_MS);
   return { startedAt, demotedAt, endedAt: now() };
 }

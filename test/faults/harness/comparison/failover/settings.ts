@@ -4,13 +4,14 @@ import type { Timing } from '../library.js';
 /** The number of failovers with each procedure. */
 export const ROUNDS = 5;
 export const PROCESSES = 3;
-export const KEYS = 100;
+export const KEYS = 50;
 /** The average for each process. */
-export const CALLS_PER_SECOND = 10;
-export const MAX_HOLD_MS = 2_000;
+export const CALLS_PER_SECOND = 5;
+/** The longest holds include a renewal by nestjs-locked, which would reveal a lost lease. */
+export const MAX_HOLD_MS = 4_000;
 /** How often a holder asks its library whether it still holds the lock. */
 export const CHECK_MS = 20;
-/** How long the traffic runs before the failover, and after the old master's demotion. It outlasts every hold. */
+/** How long the traffic runs before the failover, and after every process has got a lock from the new master. */
 export const MARGIN_MS = 3_000;
 
 /**

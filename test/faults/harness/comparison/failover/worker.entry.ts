@@ -1,17 +1,18 @@
 /* A worker process of the failover comparison. Its seed decides the time, the key and the duration of every call. */
-import { once } from 'node:events';
+import { EventEmitter, once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createSeededRandom } from '../../../../support/random.js';
 import { toSharedTime } from '../../history/recorder.js';
 import type { Hold } from '../library.js';
 import { CONTENDERS } from './contenders.js';
-import type { WorkerConfig, WorkerMessage } from './messages.js';
+import type { Command, WorkerConfig, WorkerMessage } from './messages.js';
 import type { KeyHold } from './observations.js';
 import { CALLS_PER_SECOND, CHECK_MS, KEYS, MAX_HOLD_MS, TIMING } from './settings.js';
 
 const { contender, connection, slot, seed } = JSON.parse(process.argv[2]!) as WorkerConfig;
 const index = CONTENDERS.findIndex(({ name }) => name === contender);
 const holds: KeyHold[] = [];
+const events = new EventEmitter();
 
 const send = (message: WorkerMessage): void => void process.send!(message);
 
@@ -19,6 +20,7 @@ const send = (message: WorkerMessage): void => void process.send!(message);
 async function work(hold: Hold, key: string, holdMs: number): Promise<void> {
   const observed: KeyHold = { slot, key, checks: [] };
   holds.push(observed);
+  events.emit('grant');
   const until = performance.now() + holdMs;
   do {
     // Read before the check, so that a pause of this process cannot make the hold look longer.
@@ -56,7 +58,10 @@ const withLock = await CONTENDERS[index]!.open(connection);
 await withLock(`${index}:warm-up:${slot}`, () => Promise.resolve());
 send({ op: 'ready' });
 await once(process, 'message');
-process.once('message', () => send({ op: 'report', holds }));
+process.on('message', (command: Command) => {
+  if (command === 'report') send({ op: 'report', holds });
+  else events.once('grant', () => send({ op: 'granted' }));
+});
 
 const random = createSeededRandom(seed);
 let nextCallAt = performance.now();

@@ -24,24 +24,31 @@ export class Workers {
   }
 
   async untilReady(): Promise<void> {
-    await this.#receiveFromAll();
+    await this.#receiveFromAll('its ready message');
   }
 
   startTraffic(): void {
     for (const child of this.#children) child.send('start');
   }
 
+  async untilEveryProcessGetsLock(): Promise<void> {
+    for (const child of this.#children) child.send('announce-next-grant');
+    await this.#receiveFromAll('a message about its next grant');
+  }
+
   /** Returns all holds so far, including those that have not ended. */
   async readHolds(): Promise<KeyHold[]> {
     for (const child of this.#children) child.send('report');
-    return (await this.#receiveFromAll()).flatMap((message) => (message.op === 'report' ? message.holds : []));
+    return (await this.#receiveFromAll('its holds')).flatMap((message) =>
+      message.op === 'report' ? message.holds : [],
+    );
   }
 
   async stop(): Promise<void> {
     await Promise.all(this.#children.map((child) => child.stop()));
   }
 
-  #receiveFromAll(): Promise<WorkerMessage[]> {
-    return Promise.all(this.#children.map((child) => child.receive({ timeoutMs: REPLY_TIMEOUT_MS })));
+  #receiveFromAll(description: string): Promise<WorkerMessage[]> {
+    return Promise.all(this.#children.map((child) => child.receive({ description, timeoutMs: REPLY_TIMEOUT_MS })));
   }
 }
