@@ -42,13 +42,14 @@ export function renderResults(comparison: FailoverComparison, source: Source): s
 
 /** Renders the sentence for README.md. Each of its figures is also in the tables. */
 export function renderSentence(comparison: FailoverComparison): string {
-  const total = (procedure: Procedure, contender: Contender): number =>
-    sum(listValues(comparison, procedure, contender, 'secondHolders'));
-  const ofPeers = (procedure: Procedure): string => formatRange(PEERS.map((peer) => total(procedure, peer)));
+  const formatTotals = (contenders: readonly Contender[], procedure: Procedure, measure: keyof Outcome): string =>
+    formatRange(contenders.map((contender) => sum(listValues(comparison, procedure, contender, measure))));
+  const ours = (measure: keyof Outcome): string => formatTotals([withDefaults], plain, measure);
+  const theirs = (measure: keyof Outcome): string => formatTotals(PEERS, plain, measure);
   return [
-    `In ${ROUNDS} [planned Sentinel failovers](docs/reference/comparison.md#a-planned-sentinel-failover) under the same traffic, a key got a second holder`,
-    `**${count(total(plain, withDefaults))} times** with this library (from a URL or \`connection\`), and ${ofPeers(plain)} times each with redlock, redis-semaphore and Verrou,`,
-    `even with \`failoverDetector\`; with Redis's writes paused first, they had ${ofPeers(writesPaused)} (\`npm run faults -- --compare failover\`).`,
+    `In ${ROUNDS} [planned Sentinel failovers](docs/reference/comparison.md#a-planned-sentinel-failover), this library (from a URL or \`connection\`) had`,
+    `**${ours('secondHolders')} second holders** and reported ${ours('notifiedHolders')} lost locks, where redlock, redis-semaphore and Verrou each had ${theirs('secondHolders')} and reported ${theirs('notifiedHolders')},`,
+    `even with \`failoverDetector\`, but had ${formatTotals(PEERS, writesPaused, 'secondHolders')} second holders if the writes were paused first (\`npm run faults -- --compare failover\`).`,
   ].join('\n');
 }
 
