@@ -9,7 +9,9 @@ it('passes a mock of nestjs-locked/core on to nestjs-locked', () => {
       ...jest.requireActual<object>('nestjs-locked/core'),
       currentLease: () => 'mocked',
     }));
-    const mocked = require('nestjs-locked') as { currentLease: typeof currentLease; detached: typeof detached };
+    const mocked = jest.requireActual<{ currentLease: typeof currentLease; detached: typeof detached }>(
+      'nestjs-locked',
+    );
     expect(mocked.currentLease()).toBe('mocked');
     expect(mocked.detached.name).toBe(detached.name);
   });
@@ -18,7 +20,7 @@ it('passes a mock of nestjs-locked/core on to nestjs-locked', () => {
 it('passes a mock of nestjs-locked/memory on to nestjs-locked', () => {
   jest.isolateModules(() => {
     jest.doMock('nestjs-locked/memory', () => ({ memory: () => 'mocked' }));
-    expect((require('nestjs-locked') as { memory: typeof memory }).memory()).toBe('mocked');
+    expect(jest.requireActual<{ memory: typeof memory }>('nestjs-locked').memory()).toBe('mocked');
   });
 });
 
