@@ -15,7 +15,7 @@ describe('the results of the failover comparison', () => {
   const comparison = compare(round(plain, 0, 3, 4, 5, 50), round(writesPaused, 0, 1), round(plain, 2, 6, 7, 8, 50));
 
   it('state the totals of each procedure in the README, also if nestjs-locked had a second holder', () => {
-    expect(renderSentence(comparison)).toMatch(/\*\*2 second holders.* each had 9 to 13 .*but had 0 to 1 /s);
+    expect(renderSentence(comparison)).toMatch(/\*\*2 times.* and 9 to 13 times .* or 0 to 1 times/s);
   });
 
   it('show every round, and name the commit', () => {

@@ -42,14 +42,12 @@ export function renderResults(comparison: FailoverComparison, source: Source): s
 
 /** Renders the sentence for README.md. Each of its figures is also in the tables. */
 export function renderSentence(comparison: FailoverComparison): string {
-  const formatTotals = (contenders: readonly Contender[], procedure: Procedure, measure: keyof Outcome): string =>
-    formatRange(contenders.map((contender) => sum(listValues(comparison, procedure, contender, measure))));
-  const ours = (measure: keyof Outcome): string => formatTotals([withDefaults], plain, measure);
-  const theirs = (measure: keyof Outcome): string => formatTotals(PEERS, plain, measure);
+  const formatTotals = (contenders: readonly Contender[], procedure: Procedure): string =>
+    formatRange(contenders.map((contender) => sum(listValues(comparison, procedure, contender, 'secondHolders'))));
   return [
-    `In ${ROUNDS} [planned Sentinel failovers](docs/reference/comparison.md#a-planned-sentinel-failover), this library (from a URL or \`connection\`) had`,
-    `**${ours('secondHolders')} second holders** and reported ${ours('notifiedHolders')} lost locks, where redlock, redis-semaphore and Verrou each had ${theirs('secondHolders')} and reported ${theirs('notifiedHolders')},`,
-    `even with \`failoverDetector\`, but had ${formatTotals(PEERS, writesPaused, 'secondHolders')} second holders if the writes were paused first (\`npm run faults -- --compare failover\`).`,
+    `In ${ROUNDS} [planned Sentinel failovers](docs/reference/comparison.md#a-planned-sentinel-failover), a key had a second holder **${formatTotals([withDefaults], plain)} times** with this library`,
+    `(from a URL or \`connection\`), and ${formatTotals(PEERS, plain)} times with each of redlock, redis-semaphore and Verrou, or ${formatTotals(PEERS, writesPaused)} times if you pause the writes first`,
+    '(`npm run faults -- --compare failover`).',
   ].join('\n');
 }
 
