@@ -1,5 +1,5 @@
 import { PROVISIONAL_GRANT_MS, ENTRY_END } from '../../../../lib/backends/sql/table/lock-row.js';
-import { type Engine, createLockTables, SqlFixture } from '../../../support/fixtures/sql.fixture.js';
+import { type Engine, createLockTables, LockDatabase } from '../../../support/fixtures/lock-database.js';
 import { LOCKER } from '../../../support/servers/sql-accounts.js';
 import { type BackendDefinition, defineBackend } from './backend-kind.js';
 
@@ -11,7 +11,7 @@ const NOW_MS: Record<Engine, string> = {
   mariadb: '1000 * UNIX_TIMESTAMP(SYSDATE(3))',
 };
 
-const DISRUPTIONS: Record<Engine, BackendDefinition<SqlFixture>['disruptions'] & object> = {
+const DISRUPTIONS: Record<Engine, BackendDefinition<LockDatabase>['disruptions'] & object> = {
   postgres: {
     F28: async (fixture) => {
       const killListeners = `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE query LIKE 'LISTEN%'`;
@@ -51,13 +51,13 @@ export const mariadbDefinition = createDefinition('mariadb');
 export const postgresBackend = defineBackend(postgresDefinition);
 export const mariadbBackend = defineBackend(mariadbDefinition);
 
-function createDefinition(engine: Engine): BackendDefinition<SqlFixture> {
+function createDefinition(engine: Engine): BackendDefinition<LockDatabase> {
   return {
     name: engine,
     leaseMs: 300,
     hasProxy: true,
     hasThreads: engine === 'mariadb',
-    start: (environment) => SqlFixture.start(engine, { environment }),
+    start: (environment) => LockDatabase.start(engine, { environment }),
     url: ({ server }) => server.url,
     server: ({ server }) => server,
     // Rows of expired leases and of free keys remain for a while, but they do not block the key.
@@ -81,25 +81,25 @@ function createDefinition(engine: Engine): BackendDefinition<SqlFixture> {
 }
 
 /** Reads the server's wall clock. */
-export async function readSqlClock(fixture: SqlFixture): Promise<number> {
+export async function readSqlClock(fixture: LockDatabase): Promise<number> {
   const [row] = await fixture.sql(`SELECT ${NOW_MS[fixture.server.engine]} AS ms`);
   return Number(row?.['ms']);
 }
 
 /** Expires all locks, as an administrator might do who thinks that a lock is stuck. */
-async function expireAllLocks(fixture: SqlFixture): Promise<number> {
+async function expireAllLocks(fixture: LockDatabase): Promise<number> {
   const held = await fixture.sql('SELECT name FROM nestjs_locked WHERE expires_at > 0');
   await fixture.sql('UPDATE nestjs_locked SET expires_at = 0');
   return held.length;
 }
 
 /** Ends the library's sessions on PostgreSQL. */
-async function endSessions(fixture: SqlFixture): Promise<void> {
+async function endSessions(fixture: LockDatabase): Promise<void> {
   await fixture.sql(`SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = '${LOCKER_NAME}'`);
 }
 
 /** Kills the library's connections on MariaDB. */
-async function killConnections(fixture: SqlFixture): Promise<void> {
+async function killConnections(fixture: LockDatabase): Promise<void> {
   const listFaults = await fixture.sql(`SELECT id FROM information_schema.processlist WHERE user = '${LOCKER_NAME}'`);
   for (const { id } of listFaults) await fixture.sql(`KILL ${String(id)}`).catch(() => undefined);
 }

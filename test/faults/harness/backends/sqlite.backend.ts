@@ -1,16 +1,37 @@
-import { LockFile } from '../../../support/fixtures/sqlite-lock-file.js';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { SqliteHandle } from '../../../../lib/backends/sql/sqlite/engines/sqlite.handle.js';
+import { DEFAULT_SQLITE_DRIVER, sqliteEngine } from '../../../support/clients/sqlite-engines.js';
 import { IN_MEMORY } from '../../../support/servers/in-memory.js';
 import { defineBackend } from './backend-kind.js';
 
 class SqliteFixture {
-  private constructor(readonly file: LockFile) {}
+  readonly path: string;
+
+  private constructor(private readonly folder: string) {
+    this.path = join(folder, 'locks.db');
+  }
 
   static async start(): Promise<SqliteFixture> {
-    return new SqliteFixture(await LockFile.create({ parentFolder: IN_MEMORY }));
+    return new SqliteFixture(await mkdtemp(join(IN_MEMORY, 'nestjs-locked-sqlite-')));
+  }
+
+  use<T>(work: (connection: SqliteHandle) => T): T {
+    const connection = sqliteEngine(DEFAULT_SQLITE_DRIVER)(this.path);
+    try {
+      return work(connection);
+    } finally {
+      connection.close();
+    }
+  }
+
+  listKeys(where: string): string[] {
+    const rows = this.use((connection) => connection.prepare(`SELECT name FROM nestjs_locked WHERE ${where}`).all());
+    return rows.map(([name]) => String(name));
   }
 
   stop(): Promise<void> {
-    return this.file.remove();
+    return rm(this.folder, { recursive: true, force: true });
   }
 }
 
@@ -19,17 +40,14 @@ export const sqliteBackend = defineBackend<SqliteFixture>({
   leaseMs: 300,
   hasProxy: false,
   start: () => SqliteFixture.start(),
-  url: ({ file }) => `sqlite:${file.path}`,
+  url: ({ path }) => `sqlite:${path}`,
   // Rows of expired leases and of free keys remain for a while, but they do not block the key.
-  residue: ({ file }) =>
-    file
-      .rows(`SELECT name FROM nestjs_locked WHERE expires_at > 1000 * unixepoch('subsec')`)
-      .map(([name]) => String(name)),
+  residue: (file) => file.listKeys(`expires_at > 1000 * unixepoch('subsec')`),
   disruptions: {
-    F53: ({ file }) => {
-      const held = file.rows('SELECT name FROM nestjs_locked WHERE expires_at > 0');
+    F53: (file) => {
+      const held = file.listKeys('expires_at > 0');
       // A worker may be writing at this moment.
-      file.execute('PRAGMA busy_timeout = 10000; UPDATE nestjs_locked SET expires_at = 0');
+      file.use((connection) => connection.exec('PRAGMA busy_timeout = 10000; UPDATE nestjs_locked SET expires_at = 0'));
       return Promise.resolve(held.length);
     },
   },
