@@ -47,6 +47,10 @@ describe('the bundled package', () => {
     expect(await run('.', 'list-exports.child.mjs', form)).toBe(expected);
   });
 
+  it("has no helper of Rolldown that reads `import.meta`, which an application's CommonJS bundle lacks", async () => {
+    expect(await readFile('dist/lib/chunks/rolldown-runtime.chunk.js', 'utf8')).not.toContain('import.meta');
+  });
+
   it('is never loaded by a test program that also loads the unbundled files', async () => {
     const programs = (await readdir('test', { recursive: true })).filter((file) => /\.[cm]js$/.test(file));
     const texts = await Promise.all(programs.map((file) => readFile(join('test', file), 'utf8')));
