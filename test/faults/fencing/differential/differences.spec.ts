@@ -30,6 +30,17 @@ describe('the allowed differences', () => {
     expect(differences.map((text) => text.split(' ')[0])).toEqual(parts);
   });
 
+  it.each([
+    ['cover a client that only the own transaction has closed', { closed: undefined }, []],
+    ['do not cover a client that has failed to close', { closed: { error: 'Error' } }, ['closed', 'pool']],
+  ])('after a nested transaction has failed with joinTransactions(), %s', (_, changes, parts) => {
+    const rows = structuredClone({ entries: [], accounts: [{ id: 1, balance: 100 }], orders: [] });
+    const escaped = { ...own, nestFailedAt: 0, rows, closed: 'closed', pool: 'no connections' };
+    const comparison = { program: {}, own: escaped, fenced: { ...fenced, rows, ...changes } };
+    const differences = findDifferences(comparison, { client: 'Drizzle with joinTransactions', url: 'postgres:' });
+    expect(differences.map((text) => text.split(' ')[0])).toEqual(parts);
+  });
+
   const aborted = { caught: { error: 'QueryFailedError', code: '25P02' } };
   const succeeded = {};
 

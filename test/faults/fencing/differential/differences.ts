@@ -166,10 +166,13 @@ export function findDifferences(comparison: Comparison, target: Target): string[
     ({ isCommitted = false, applies }) => isCommitted === isStored && applies(comparison, target),
   );
   const failsOnlyIfFenced = 'returned' in own.outcome && !('returned' in fenced.outcome);
+  // The fenced program has failed before its step `close`, so only the own one has closed its client.
+  const closesOnlyIfOwn = escapes && own.closed !== undefined && fenced.closed === undefined;
   const isExcused = (part: string): boolean =>
     isAllowed &&
     (part === 'outcome' ||
       (part === 'documents' && failsOnlyIfFenced) ||
+      ((part === 'closed' || part === 'pool') && closesOnlyIfOwn) ||
       (part === 'pool' && escapes && omitVariable(own) === omitVariable(fenced)));
   return PARTS.filter((part) => !isDeepStrictEqual(own[part], fenced[part]) && !isExcused(part)).map(
     (part) =>

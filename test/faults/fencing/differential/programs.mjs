@@ -18,6 +18,7 @@ const FIXED = [
   { start: 'from a timer, stale', steps: [] },
   { steps: [{ try: [{ nest: [{ try: ['invalid'] }] }] }, 'collect'] },
   { steps: ['close'] },
+  { steps: [{ try: [{ nest: ['duplicate'] }] }, 'insert', 'close'] },
   { steps: ['close', { try: [{ nest: ['update'] }] }, { try: ['parallel'] }, 'create'] },
 ];
 
