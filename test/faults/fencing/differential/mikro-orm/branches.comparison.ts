@@ -114,11 +114,15 @@ async function load(setup: Setup) {
 async function runBranches(setup: Setup, { branches, delays }: Program, history: Change[]): Promise<void> {
   const apply = await load(setup);
   setup.statementDelays.push(...delays);
+  // MikroORM never settles a flush that is queued behind a failed one, so the first failure ends the other branches' queries.
+  let fail!: (reason: unknown) => void;
+  const failure = new Promise<never>((_, reject) => (fail = reject));
+  const query = (name: keyof typeof QUERIES) => Promise.race([QUERIES[name](setup), failure]);
   const perform = async (steps: Step[]) => {
     for (const [delay, name, index] of steps) {
       await wait(delay);
       if (isQuery(name)) {
-        await QUERIES[name](setup);
+        await query(name);
       } else {
         history.push([name, index]);
         apply([name, index]);
@@ -128,12 +132,16 @@ async function runBranches(setup: Setup, { branches, delays }: Program, history:
   const runBranch = async ({ joined, flushes, rest }: Branch) => {
     await setup.app.run(async () => {
       await perform(joined);
-      if (flushes) await setup.em.flush();
+      if (flushes) await query('flush');
     });
     await perform(rest);
   };
-  const failure = (await Promise.allSettled(branches.map(runBranch))).find((outcome) => outcome.status === 'rejected');
-  if (failure) throw failure.reason;
+  const ended = Promise.all(branches.map((branch) => runBranch(branch).catch(fail)));
+  try {
+    await Promise.race([failure, ended]);
+  } finally {
+    await ended;
+  }
 }
 
 async function replay(setup: Setup, history: Change[]): Promise<void> {

@@ -1,0 +1,72 @@
+// MikroORM never settles a flush that is queued behind one that fails. The manual describes what that does to the lock.
+import { Locked, LockService, memory } from 'nestjs-locked';
+import { mikroOrmTransactions } from 'nestjs-locked/fencing';
+import { allowWarnings } from '../../../../support/allow-warnings.js';
+import { useBank } from '../../../../support/fencing/bank.fixture.js';
+import { MAJOR_VERSIONS } from '../../../../support/fencing/mikro-orm/versions.fixture.js';
+import { Gate } from '../../../../support/gate.js';
+import { boot } from '../../../../support/nest/application.js';
+import { STOCK } from './branches/shop.entities.js';
+import { openShop, type Shop } from './branches/shop.js';
+
+// The server may end the idle transaction while its rollback waits for the joined method.
+allowWarnings(/^Connection Error: Connection ended unexpectedly/);
+
+const bank = useBank('postgres');
+
+class Service {
+  @Locked('item', { transaction: true, reentrant: true, lease: '4s', maxHold: '8s' })
+  async run(work: () => unknown): Promise<void> {
+    await work();
+  }
+}
+
+describe.each(MAJOR_VERSIONS)('with MikroORM %s, a flush that fails beside a joined method', (version) => {
+  let shop: Shop;
+  let app: Awaited<ReturnType<typeof boot>>;
+
+  const run = (work: () => unknown) => app.get(Service).run(work);
+
+  /** Starts a flush that fails after the joined method has done `work`. */
+  async function sellInParallel(work: () => unknown): Promise<void> {
+    const { item } = await shop.load();
+    const hook = new Gate();
+    shop.subscribe({ afterUpdate: () => hook.pass().then(() => Promise.reject(new Error('declined'))) });
+    item.stock--;
+    const flushing = shop.em.flush();
+    const joined = run(async () => {
+      await hook.entered;
+      const working = work();
+      hook.open();
+      await working;
+    });
+    await Promise.all([flushing, joined]);
+  }
+
+  beforeAll(async () => {
+    shop = await openShop(version, bank.adminUrl);
+    await shop.reset();
+    const options = { backend: memory({ singleProcess: true }), transactions: mikroOrmTransactions(shop.em) };
+    app = await boot({ providers: [Service] }, options);
+  }, 120_000);
+
+  afterAll(async () => {
+    await app.close();
+    await shop.close();
+  });
+
+  it('frees the key if that method does not flush', async () => {
+    await expect(run(() => sellInParallel(() => undefined))).rejects.toThrow('declined');
+
+    expect(await app.get(LockService).inspect('item')).toMatchObject({ state: 'free' });
+    expect(await shop.em.execute(STOCK)).toEqual([{ stock: 10 }]);
+  });
+
+  it('rolls back, and keeps the key until maxHold if that method flushes', async () => {
+    await expect(run(() => sellInParallel(() => shop.em.flush()))).rejects.toThrow('declined');
+
+    expect(await app.get(LockService).inspect('item')).toMatchObject({ state: 'held' });
+    await run(() => undefined);
+    expect(await shop.em.execute(STOCK)).toEqual([{ stock: 10 }]);
+  });
+});
