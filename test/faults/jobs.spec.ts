@@ -43,7 +43,9 @@ class Fleet {
   readonly takeoverDelaysMs: number[] = [];
   readonly #running = new Set<Instance>();
   readonly #random = createSeededRandom(SEED);
-  #lastFaultTick = 0;
+  #lastTick = 0;
+  #ticksUntilFault = this.#drawGap();
+  #faultCount = 0;
   readonly #history: [tick: number, line: string][] = [];
   #pendingFault: { readonly tick: number; readonly at: number; readonly cpuWaitMs: () => number } | undefined;
 
@@ -83,10 +85,19 @@ class Fleet {
     if (this.#pendingFault && this.#pendingFault.tick <= tick) this.#pendingFault = undefined;
     // At most one fault per tick. Three runs in a row would exceed the period, and the tick would be merged into the
     // next.
-    if (tick === this.#lastFaultTick || this.#random() >= 0.15) return;
-    this.#lastFaultTick = tick;
-    // The random delay places the fault before, during or after the job's transaction.
-    void this.#injectFault(child, tick, clockOffsetMs, 40 * this.#random());
+    if (tick <= this.#lastTick) return;
+    this.#lastTick = tick;
+    if (--this.#ticksUntilFault > 0) return;
+    this.#ticksUntilFault = this.#drawGap();
+    // The delay places the fault before, during or after the job's transaction. It cycles through four ranges, so that
+    // every seed has enough early faults, which cause a takeover.
+    const range = this.#faultCount++ % 4;
+    void this.#injectFault(child, tick, clockOffsetMs, 10 * (range + this.#random()));
+  }
+
+  /** Returns the number of ticks from one fault to the next, which is six on average. */
+  #drawGap(): number {
+    return 1 + Math.floor(11 * this.#random());
   }
 
   async #injectFault(child: Instance, tick: number, clockOffsetMs: number, afterMs: number): Promise<void> {
