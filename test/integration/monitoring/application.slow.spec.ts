@@ -24,7 +24,7 @@ import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { startServer } from '../../support/servers/start-server.js';
 import { inSpan, lockedCallPaths, recordSpans } from '../../support/span-recorder.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
-import { getTcpPort } from '../../support/nest/tcp-port.js';
+import { freePorts } from '../../support/free-ports.js';
 
 allowWarnings(/^NESTJS_LOCKED_METRICS .* no meter provider/);
 
@@ -187,10 +187,11 @@ describe('the spans of an application', () => {
       exporter.createModule(),
     ];
     const module = await Test.createTestingModule({ ...traced, imports }).compile();
-    const tcp = (port: number) => ({ transport: Transport.TCP as const, options: { host: '127.0.0.1', port } });
-    const service = module.createNestMicroservice(tcp(0));
+    const [port = 0] = await freePorts(1);
+    const tcp = { transport: Transport.TCP as const, options: { host: '127.0.0.1', port } };
+    const service = module.createNestMicroservice(tcp);
     await service.listen();
-    const client = ClientProxyFactory.create(tcp(getTcpPort(service)));
+    const client = ClientProxyFactory.create(tcp);
     const emit = (pattern: string, id: string) =>
       lastValueFrom(client.emit(pattern, { order: '7', id }), { defaultValue: null });
     const label = 'order:<event.order>';

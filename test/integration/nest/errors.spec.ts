@@ -16,7 +16,7 @@ import request from 'supertest';
 import { lastValueFrom } from 'rxjs';
 import { type LockBusyError, LockError, Locked, LockService } from 'nestjs-locked';
 import { serve } from '../../support/nest/application.js';
-import { getTcpPort } from '../../support/nest/tcp-port.js';
+import { freePorts } from '../../support/free-ports.js';
 
 @Injectable()
 class Orders {
@@ -93,10 +93,10 @@ describe('lock errors that a service throws', () => {
     const graphql = GraphQLModule.forRoot<ApolloDriverConfig>({ driver: ApolloDriver, autoSchemaFile: true });
     const providers = [Orders, Queries, { provide: APP_FILTER, useClass: CatchAll }];
     app = await serve({ imports: [graphql], controllers: [Handlers], providers }, async (hybrid) => {
-      const options = { host: '127.0.0.1', port: 0 };
-      const service = hybrid.connectMicroservice({ transport: Transport.TCP, options }, { inheritAppConfig: true });
+      const [port = 0] = await freePorts(1);
+      const options = { host: '127.0.0.1', port };
+      hybrid.connectMicroservice({ transport: Transport.TCP, options }, { inheritAppConfig: true });
       await hybrid.startAllMicroservices();
-      const port = getTcpPort(service);
       client = ClientProxyFactory.create({ transport: Transport.TCP, options: { host: '127.0.0.1', port } });
     });
   });

@@ -22,7 +22,7 @@ import request from 'supertest';
 import { lastValueFrom, type Observable, throwError } from 'rxjs';
 import { currentLease, LockBusyError, Locked, LockService, UseLock } from 'nestjs-locked';
 import { callWhileHeldAndFree, serve } from '../../support/nest/application.js';
-import { getTcpPort } from '../../support/nest/tcp-port.js';
+import { freePorts } from '../../support/free-ports.js';
 
 interface Order {
   readonly id: string;
@@ -97,10 +97,10 @@ class PerRequest {
 let onEvent: (key: string) => void = () => undefined;
 
 async function connect(app: INestApplication, inheritAppConfig: boolean): Promise<ClientProxy> {
-  const options = { host: '127.0.0.1', port: 0 };
-  const service = app.connectMicroservice({ transport: Transport.TCP, options }, { inheritAppConfig });
+  const [port = 0] = await freePorts(1);
+  const options = { host: '127.0.0.1', port };
+  app.connectMicroservice({ transport: Transport.TCP, options }, { inheritAppConfig });
   await app.startAllMicroservices();
-  const port = getTcpPort(service);
   return ClientProxyFactory.create({ transport: Transport.TCP, options: { host: '127.0.0.1', port } });
 }
 

@@ -6,7 +6,7 @@ import { lastValueFrom } from 'rxjs';
 import request from 'supertest';
 import { LockBackendError, Locked, LockService, LockShutdownError } from 'nestjs-locked';
 import { serve, until } from '../../support/nest/application.js';
-import { getTcpPort } from '../../support/nest/tcp-port.js';
+import { freePorts } from '../../support/free-ports.js';
 import { IS_NESTJS_10 } from '../../support/nestjs-version.js';
 
 const IDS = Array.from({ length: 20 }, (_, index) => `item-${String(index)}`);
@@ -70,9 +70,9 @@ describe('many failures of one kind', () => {
     for (const level of ['warn', 'error'] as const)
       jest.spyOn(Logger.prototype, level).mockImplementation((entry: unknown) => void lines.push({ level, entry }));
     app = await serve({ controllers: [Shop], providers: [Stock] });
-    const service = app.connectMicroservice({ transport: Transport.TCP, options: { host: '127.0.0.1', port: 0 } });
+    const [port = 0] = await freePorts(1);
+    const service = app.connectMicroservice({ transport: Transport.TCP, options: { host: '127.0.0.1', port } });
     await service.listen();
-    const port = getTcpPort(service);
     client = ClientProxyFactory.create({ transport: Transport.TCP, options: { host: '127.0.0.1', port } });
   });
   afterEach(async () => {

@@ -5,7 +5,7 @@ import { type DroppedEvent, lockChannels, Locked, LockService, memory, UseLock }
 import request from 'supertest';
 import { boot, serve, until } from '../../support/nest/application.js';
 import { subscribeTo } from '../../support/subscribe-to.js';
-import { getTcpPort } from '../../support/nest/tcp-port.js';
+import { freePorts } from '../../support/free-ports.js';
 
 interface Customer {
   readonly id: string;
@@ -95,11 +95,11 @@ describe('`permits` as a function', () => {
     const dropped: unknown[] = [];
     const unsubscribe = subscribeTo<DroppedEvent>(lockChannels.dropped, ({ error }) => void dropped.push(error));
     const host = '127.0.0.1';
+    const [port = 0] = await freePorts(1);
     const app = await serve({ controllers: [Consumer] }, async (hybrid) => {
-      hybrid.connectMicroservice({ transport: Transport.TCP, options: { host, port: 0 } });
+      hybrid.connectMicroservice({ transport: Transport.TCP, options: { host, port } });
       await hybrid.startAllMicroservices();
     });
-    const port = getTcpPort(app.getMicroservices()[0]!);
     const client = ClientProxyFactory.create({ transport: Transport.TCP, options: { host, port } });
     client.emit('export', {});
     await until(() => calls > 0);

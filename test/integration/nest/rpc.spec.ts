@@ -12,7 +12,7 @@ import { Test } from '@nestjs/testing';
 import { lastValueFrom } from 'rxjs';
 import { currentLease, Locked, LockModule, LockService, memory, UseLock } from 'nestjs-locked';
 import { Gate } from '../../support/gate.js';
-import { getTcpPort } from '../../support/nest/tcp-port.js';
+import { freePorts } from '../../support/free-ports.js';
 
 interface Order {
   readonly sku: string;
@@ -60,10 +60,10 @@ describe('locks over RPC', () => {
   beforeAll(async () => {
     const imports = [LockModule.forRoot({ backend: memory() })];
     const module = await Test.createTestingModule({ imports, controllers: [Worker] }).compile();
-    const tcp = { transport: Transport.TCP as const, options: { host: '127.0.0.1', port: 0 } };
+    const [port = 0] = await freePorts(1);
+    const tcp = { transport: Transport.TCP as const, options: { host: '127.0.0.1', port } };
     service = module.createNestMicroservice(tcp);
     await service.listen();
-    const port = getTcpPort(service);
     client = ClientProxyFactory.create({ transport: Transport.TCP, options: { host: '127.0.0.1', port } });
     locks = service.get(LockService);
   });

@@ -16,7 +16,7 @@ import { lastValueFrom } from 'rxjs';
 import { PresetRule } from '../../../../lib/nest/metadata/preset.rule.js';
 import { callWhileHeldAndFree, until } from '../../../support/nest/application.js';
 import { subscribeTo } from '../../../support/subscribe-to.js';
-import { getTcpPort } from '../../../support/nest/tcp-port.js';
+import { freePorts } from '../../../support/free-ports.js';
 import { Carts, HangingJob, NO_WAIT, Orders, useApplications } from './fixtures.js';
 
 const { start, startModule } = useApplications();
@@ -125,9 +125,9 @@ describe('a preset applies', () => {
     }
     const app = await start({ presets: { checkout: { wait: 20 } } }, { controllers: [Consumer] });
     const host = '127.0.0.1';
-    const consumer = app.connectMicroservice({ transport: Transport.TCP, options: { host, port: 0 } });
+    const [port = 0] = await freePorts(1);
+    app.connectMicroservice({ transport: Transport.TCP, options: { host, port } });
     await app.startAllMicroservices();
-    const port = getTcpPort(consumer);
     const client = ClientProxyFactory.create({ transport: Transport.TCP, options: { host, port } });
     const held = await app.get(LockService).acquire('order');
     const dropped: unknown[] = [];
