@@ -193,13 +193,16 @@ describe('the ticks of a cron expression', () => {
         // The job is never due unless `cron` fires, which it may do late for a skipped time.
         const isFired = (tick: number): boolean =>
           firings.some((at) => at === tick || (tick === change && at > tick && at < tick + shift));
-        // The `cron` of `@nestjs/schedule` 4 can miss a time that occurs twice.
-        const mayBeMissed = (tick: number): boolean => IS_NESTJS_10 && tick >= change + shift && tick < change - shift;
+        // The `cron` of `@nestjs/schedule` 4 can miss a time that occurs twice, and misses a skipped one before midnight.
+        const isRepeated = (tick: number): boolean => tick >= change + shift && tick < change - shift;
+        const isLastSkipped = (tick: number): boolean => timeZone === 'America/Nuuk' && shift > 0 && tick === change;
+        const mayBeMissed = (tick: number): boolean => IS_NESTJS_10 && (isRepeated(tick) || isLastSkipped(tick));
         expect(ticks.filter((tick) => !isFired(tick) && !mayBeMissed(tick))).toEqual([]);
         // An extra firing is never the only one: the job also has a tick within 90 minutes of it.
         expect(firings.filter((at) => !ticks.some((tick) => Math.abs(tick - at) <= 1.5 * HOUR))).toEqual([]);
         // A job with one time of day has one tick, even if `cron` fires twice.
-        if (/^\d+ \d+ /.test(expression)) expect(ticks).toHaveLength(Math.min(firings.length, 1));
+        const isDue = firings.length > 0 || (IS_NESTJS_10 && ticks.some(isLastSkipped));
+        if (/^\d+ \d+ /.test(expression)) expect(ticks).toHaveLength(isDue ? 1 : 0);
         // Release 3d77914 computed its ticks like this. Those at which `cron` fires keep their timestamps.
         const croner = new Croner(expression, {
           timezone: timeZone,
