@@ -22,7 +22,7 @@ isFrozen = true;
 locks.tryAcquire('frozen').catch(() => undefined);
 // The proxy's sockets are unreferenced, so this timer keeps the process alive until the locker has closed.
 const keepAlive = setInterval(() => undefined, 1_000);
-await locks.close({ drain: 0 }).catch(() => undefined);
+await locks.close({ drain: 0 });
 clearInterval(keepAlive);
 process.stdout.write('closed');
 // The spec waits for this process to exit, which any leaked handle would prevent.

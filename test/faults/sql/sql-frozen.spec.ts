@@ -1,5 +1,8 @@
 import { join } from 'node:path';
-import type { Locker } from '../../../lib/core/index.js';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { CLOSE_TIMEOUT_MS, getDriverTimeoutMs } from '../../../lib/backends/sql/pool/server.js';
+import { isLockError, type Locker } from '../../../lib/core/index.js';
+import { ensureConnected } from '../../support/clients/ensure-connected.js';
 import { type Engine, SqlFixture } from '../../support/fixtures/sql.fixture.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { runNode } from '../../support/processes/run-node.js';
@@ -72,6 +75,17 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: frozen connections', (engine
     await pollUntil('connections are being opened', () => Promise.resolve(opened > 0));
     await locker.close({ drain: 0 });
     expect(new Set((await results).map(({ status }) => status))).toEqual(new Set(['rejected']));
+  });
+
+  it.concurrent('close() does not fail if a statement times out while the pool is closing', async () => {
+    const { proxy, locker } = await connect();
+    await ensureConnected(locker);
+    proxy.freeze();
+    const ping = locker.ping().catch((error: unknown) => error);
+    // No event precedes a timeout, so this delay puts it in the middle of the graceful close.
+    await sleep(getDriverTimeoutMs() - CLOSE_TIMEOUT_MS / 2);
+    await expect(locker.close()).resolves.toBeUndefined();
+    expect(isLockError(await ping)).toBe(true);
   });
 
   it.concurrent('lets the process exit after the locker is closed', async () => {

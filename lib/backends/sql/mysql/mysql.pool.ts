@@ -1,5 +1,5 @@
 import { systemClock } from '../../../core/time/clock.js';
-import { startWatchdog } from '../../../core/time/watchdog.js';
+import { startWatchdog, withTimeout } from '../../../core/time/watchdog.js';
 import type { SentAt } from '../table/lock-table.js';
 import {
   type AbandonedSessions,
@@ -176,17 +176,14 @@ export class MysqlPool {
 
   /** Closes the connections gracefully, and destroys the sockets if the server does not respond in time. */
   async close(): Promise<void> {
-    const destroySockets = (): void => {
-      for (const connection of this.#connections) connection.stream.destroy();
-    };
-    const timer = systemClock.setTimer(destroySockets, CLOSE_TIMEOUT_MS);
     // `end` reports an error if a connection fails while it is still opening. Ignore it: the connection is discarded
     // anyway.
-    await new Promise((resolve) => {
+    const ended = new Promise((resolve) => {
       this.pool.end(resolve);
     });
-    timer.cancel();
-    destroySockets();
+    // `end` never calls back if a connection is destroyed in the meantime, as after a statement's timeout.
+    await withTimeout(ended, CLOSE_TIMEOUT_MS, { keepAlive: true });
+    for (const connection of this.#connections) connection.stream.destroy();
   }
 
   #send(
