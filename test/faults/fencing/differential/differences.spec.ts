@@ -14,6 +14,7 @@ describe('the allowed differences', () => {
     log: [{ caught: { error: 'DatabaseError' } }],
     rows: { entries: [] },
     pool: 'writable',
+    initialPool: 'writable',
     unhandled: [],
   };
   const fenced = { ...own, outcome: { error: 'LockUsageError' } };
@@ -32,6 +33,7 @@ describe('the allowed differences', () => {
 
   it.each([
     ['cover a client that only the own transaction has closed', { closed: undefined }, []],
+    ['do not cover the pool of the client that is still open', { pool: 'read-only' }, ['pool']],
     ['do not cover a client that has failed to close', { closed: { error: 'Error' } }, ['closed', 'pool']],
   ])('after a nested transaction has failed with joinTransactions(), %s', (_, changes, parts) => {
     const rows = structuredClone({ entries: [], accounts: [{ id: 1, balance: 100 }], orders: [] });

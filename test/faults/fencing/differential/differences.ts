@@ -22,6 +22,8 @@ export interface Observation {
   /** The state of Mongoose's documents, which it resets if the call fails. */
   readonly documents?: unknown;
   readonly pool: unknown;
+  /** The state of the pool before any program has used it. */
+  readonly initialPool?: unknown;
   readonly unhandled: readonly Outcome[];
 }
 
@@ -115,7 +117,7 @@ export const ALLOWED_DIFFERENCES: readonly AllowedDifference[] = [
       fenced.outcome.code === '25P02',
   },
   {
-    name: 'the check before COMMIT, instead of COMMIT, fails if Prisma has rolled back by itself',
+    name: 'the check before COMMIT, instead of COMMIT, fails if Prisma has already rolled back',
     link: 'docs/reference/transaction-errors.md#errors-that-abort-the-transaction',
     applies: ({ own, fenced }) =>
       /commit cannot be executed on a transaction that was rolled back/.test(own.outcome.message ?? '') &&
@@ -172,7 +174,8 @@ export function findDifferences(comparison: Comparison, target: Target): string[
     isAllowed &&
     (part === 'outcome' ||
       (part === 'documents' && failsOnlyIfFenced) ||
-      ((part === 'closed' || part === 'pool') && closesOnlyIfOwn) ||
+      (part === 'closed' && closesOnlyIfOwn) ||
+      (part === 'pool' && closesOnlyIfOwn && omitVariable(fenced) === String(fenced.initialPool)) ||
       (part === 'pool' && escapes && omitVariable(own) === omitVariable(fenced)));
   return PARTS.filter((part) => !isDeepStrictEqual(own[part], fenced[part]) && !isExcused(part)).map(
     (part) =>

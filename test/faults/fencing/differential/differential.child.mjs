@@ -22,9 +22,9 @@ const openSteps = target.url.startsWith('mongodb')
   : (await import('./sql.steps.mjs')).openSqlSteps;
 
 async function openDatabase() {
-  const db = await openSteps({ ...target, poolSize: 2 });
+  const steps = await openSteps({ ...target, poolSize: 2 });
   // This opens all connections, so that none is still connecting when a program closes the client.
-  await db.describePool();
+  const db = { ...steps, initialPool: await steps.describePool() };
   const { host, propagation = target.lacksSavepoints ? 'REQUIRED' : 'NESTED' } = db;
   if (!host) return db;
   return {
@@ -86,7 +86,7 @@ async function observeAll(comparisons, kind, open) {
     watchdog.refresh();
     side ??= await open();
     const observation = await observe(side, comparison.program);
-    comparison[kind] = { ...observation, unhandled: unhandled.splice(0) };
+    comparison[kind] = { ...observation, initialPool: side.db.initialPool, unhandled: unhandled.splice(0) };
     if (!observation.closed && comparison !== comparisons.at(-1)) continue;
     await side.app?.close();
     if (!observation.closed || observation.pool === 'open connections') await side.db.close();
