@@ -19,9 +19,14 @@ class Service {
   async run(work: () => unknown): Promise<void> {
     await work();
   }
+
+  @Locked('item', { maxHold: '2s' })
+  async runWithoutTransaction(work: () => unknown): Promise<void> {
+    await work();
+  }
 }
 
-describe.each(MAJOR_VERSIONS)('with MikroORM %s, a flush that fails beside a joined method', (version) => {
+describe.each(MAJOR_VERSIONS)('with MikroORM %s, a flush that fails beside another branch', (version) => {
   let shop: Shop;
   let app: Awaited<ReturnType<typeof boot>>;
 
@@ -55,18 +60,37 @@ describe.each(MAJOR_VERSIONS)('with MikroORM %s, a flush that fails beside a joi
     await shop.close();
   });
 
-  it('frees the key if that method does not flush', async () => {
+  it('frees the key if a joined method does not flush', async () => {
     await expect(run(() => sellInParallel(() => undefined))).rejects.toThrow('declined');
 
     expect(await app.get(LockService).inspect('item')).toMatchObject({ state: 'free' });
     expect(await shop.em.execute(STOCK)).toEqual([{ stock: 10 }]);
   });
 
-  it('rolls back, and keeps the key until maxHold if that method flushes', async () => {
+  it('rolls back, and keeps the key until maxHold if a joined method flushes', async () => {
     await expect(run(() => sellInParallel(() => shop.em.flush()))).rejects.toThrow('declined');
 
     expect(await app.get(LockService).inspect('item')).toMatchObject({ state: 'held' });
     await run(() => undefined);
     expect(await shop.em.execute(STOCK)).toEqual([{ stock: 10 }]);
+  });
+
+  it('keeps the key until maxHold if a call without `transaction` awaits a queued flush', async () => {
+    const em = shop.em.fork();
+    const item = await em.findOneOrFail(shop.Item, 1);
+    em.getEventManager().registerSubscriber({ afterUpdate: () => Promise.reject(new Error('declined')) });
+    item.stock--;
+
+    // The call would never end, and would delay the shutdown.
+    const end = new Gate();
+    const call = app
+      .get(Service)
+      .runWithoutTransaction(() => Promise.race([Promise.allSettled([em.flush(), em.flush()]), end.pass()]));
+
+    await run(() => undefined);
+    end.open();
+
+    await expect(call).rejects.toMatchObject({ code: 'LOCK_LOST', reason: 'maxHold' });
+    expect(await em.execute(STOCK)).toEqual([{ stock: 10 }]);
   });
 });
