@@ -90,7 +90,7 @@ class Fleet {
     if (--this.#ticksUntilFault > 0) return;
     this.#ticksUntilFault = this.#drawGap();
     // The delay places the fault before, during or after the job's transaction. It cycles through four ranges, so that
-    // every seed has enough early faults, which cause a takeover.
+    // early faults, which cause a takeover, do not depend on the seed.
     const range = this.#faultCount++ % 4;
     void this.#injectFault(child, tick, clockOffsetMs, 10 * (range + this.#random()));
   }
