@@ -1,7 +1,8 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CLOSE_TIMEOUT_MS, getDriverTimeoutMs } from '../../../lib/backends/sql/pool/server.js';
-import { isLockError, type Locker } from '../../../lib/core/index.js';
+import { typeorm } from '../../../lib/backends/typeorm/index.js';
+import { isLockError, Locker } from '../../../lib/core/index.js';
 import { ensureConnected } from '../../support/clients/ensure-connected.js';
 import { type Engine, SqlFixture } from '../../support/fixtures/sql.fixture.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
@@ -85,6 +86,20 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: frozen connections', (engine
     // No event precedes a timeout, so this delay puts it in the middle of the graceful close.
     await sleep(getDriverTimeoutMs() - CLOSE_TIMEOUT_MS / 2);
     await expect(locker.close()).resolves.toBeUndefined();
+    expect(isLockError(await ping)).toBe(true);
+  });
+
+  it.concurrent('close() ends a statement that is waiting for its reply', async () => {
+    const proxy = await fixture.proxy();
+    // Longer than the test's timeout, so that only close() can end the statement.
+    const locker = new Locker(typeorm({ url: proxy.url }), { operationTimeout: '5m' });
+    await locker.ping();
+    const sent = new Promise<void>((resolve) => {
+      proxy.filter(() => void resolve());
+    });
+    const ping = locker.ping().catch((error: unknown) => error);
+    await sent;
+    await locker.close();
     expect(isLockError(await ping)).toBe(true);
   });
 

@@ -307,6 +307,20 @@ describe('shutdown', () => {
     ]);
   });
 
+  it('logs the error of a backend that fails to close, and continues', async () => {
+    const cause = new Error('The server does not respond.');
+    const backend: LockBackend = memory();
+    backend.close = () => Promise.reject(cause);
+    const app = await boot(LockModule.forRoot({ backend }));
+    const logError = jest.spyOn(Logger.prototype, 'error').mockImplementation(() => undefined);
+    try {
+      await app.close();
+      expect(logError.mock.calls).toEqual([[expect.objectContaining({ code: 'LOCK_BACKEND', cause })]]);
+    } finally {
+      logError.mockRestore();
+    }
+  });
+
   it('revokes the lease of a holder that does not finish within `drain`', async () => {
     const app = await boot(LockModule.forRoot({ backend: memory(), shutdown: { drain: 1 } }));
     const gate = new Gate();
