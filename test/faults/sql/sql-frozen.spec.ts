@@ -95,7 +95,10 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: frozen connections', (engine
     const locker = new Locker(typeorm({ url: proxy.url }), { operationTimeout: '5m' });
     await locker.ping();
     const sent = new Promise<void>((resolve) => {
-      proxy.filter(() => void resolve());
+      proxy.filter(() => {
+        resolve();
+        return undefined;
+      });
     });
     const ping = locker.ping().catch((error: unknown) => error);
     await sent;
