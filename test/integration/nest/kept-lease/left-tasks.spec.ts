@@ -2,7 +2,7 @@
 
 import { setImmediate } from 'node:timers/promises';
 import { defer, from, lastValueFrom, of } from 'rxjs';
-import { currentLease, every, type LockedOptions } from 'nestjs-locked';
+import { currentLease, detached, every, type LockedOptions } from 'nestjs-locked';
 import { captureWarnings } from '../../../support/capture-warnings.js';
 import { getResultOrCode } from '../../../support/nest/application.js';
 import { KEY, Shop } from './shop.js';
@@ -119,6 +119,31 @@ describe("the task of a nested method that has joined its caller's lease", () =>
     await setImmediate();
     await shop.clock.advance(600);
     expect([await payment, await task]).toEqual([1, 2]);
+  });
+
+  it.each<[string, LockedOptions<'throw'>, string[]]>([
+    ["runs beside the caller's Observable under a read lock", { mode: 'shared' }, ['task', 'Observable', 'writer']],
+    ["does not share the permit of the caller's Observable", { permits: 2 }, ['Observable', 'writer', 'task']],
+  ])('%s, while a writer waits', async (_, options, expected) => {
+    const ended: string[] = [];
+    const calls: Promise<unknown>[] = [];
+    const nested = shop.define(() => {
+      calls.push(setImmediate().then(() => shop.locks.using(KEY, options, () => ended.push('task'))));
+      return of('dropped');
+    }, options);
+    const { pay } = shop.define(async () => {
+      calls.push(detached(() => shop.locks.using(KEY, () => ended.push('writer'))));
+      // A new hold admits further readers without asking whether a writer waits.
+      await shop.clock.advance(1_000);
+      await new Promise((resolve) => setTimeout(resolve));
+      await nested.pay();
+      return defer(() => shop.sleep(300).then(() => ended.push('Observable')));
+    }, options);
+    calls.push(lastValueFrom(await pay()));
+    await setImmediate();
+    await shop.clock.advance(300);
+    await Promise.all(calls);
+    expect(ended).toEqual(expected);
   });
 
   it("joins its method's lease, if the caller's Observable waits for that method", async () => {
