@@ -52,8 +52,10 @@ export function describeUnknownPlaceholder(placeholder: Placeholder, signature: 
 /** Like {@link describeUnknownPlaceholder}, for a parameter that a compiler has moved out of the method's signature. */
 export function describeMovedParameter({ name, text }: Placeholder, parameter: Parameter): string {
   const problem = `has ${text}, but the compiler has hidden that parameter. Set the compiler option \`target\` to ES2018 or later, also for tests.`;
-  // On a rest parameter, @LockKey() names only the first element.
-  return parameter.rest ? problem : `${problem} Or mark the parameter with @LockKey('${name}').`;
+  // On a rest parameter, @LockKey() names only the first element. esbuild emits invalid code for it with such a target.
+  return parameter.rest
+    ? problem
+    : `${problem} With tsc or SWC, you can instead mark the parameter with @LockKey('${name}').`;
 }
 
 function describeThisPlaceholder({ path, text }: Placeholder): string {

@@ -69,7 +69,7 @@ describe.each<[Compiler, Target, string]>([
 ])('%s for %s: %s', (compiler, target, method) => {
   it('names the target as the cause', () => {
     expect(() => load(compiler, target, method)).toThrow(
-      `has <id>, but ${RAISE_TARGET} Or mark the parameter with @LockKey('id').`,
+      `has <id>, but ${RAISE_TARGET} With tsc or SWC, you can instead mark the parameter with @LockKey('id').`,
     );
   });
 
