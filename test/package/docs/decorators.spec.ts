@@ -29,7 +29,7 @@ interface Summary {
 }
 
 type Callback = (error: ServiceError | null, reply?: Summary) => void;
-type Upload = 'Upload' | 'Read';
+type Upload = 'Upload' | 'Read' | 'ReadAndCatch';
 type Unary = 'WithLocked' | 'WithUseLock';
 type Client = Record<Upload, (done: Callback) => ClientWritableStream<Row>> &
   Record<Unary, (row: Row, options: { deadline: number }, done: Callback) => void> & { close(): void };
@@ -42,7 +42,15 @@ const packageDefinition = fromJSON({
       nested: {
         Row: { fields: { name: { type: 'string', id: 1 } } },
         Summary: { fields: { count: { type: 'int32', id: 1 } } },
-        Imports: { methods: { Upload: streaming, Read: streaming, WithLocked: unary, WithUseLock: unary } },
+        Imports: {
+          methods: {
+            Upload: streaming,
+            Read: streaming,
+            ReadAndCatch: streaming,
+            WithLocked: unary,
+            WithUseLock: unary,
+          },
+        },
       },
     },
   },
@@ -58,6 +66,12 @@ class OtherImports {
     const rows: Row[] = [];
     for await (const row of call) rows.push(row);
     done(null, { count: rows.length });
+  }
+
+  /** The form for NestJS 10. */
+  @GrpcStreamCall('Imports')
+  async readAndCatch(call: AsyncIterable<Row>, done: Callback): Promise<void> {
+    await this.read(call, done).catch((error: unknown) => done(error as ServiceError));
   }
 
   @GrpcMethod('Imports')
@@ -113,7 +127,7 @@ function upload(method: Upload) {
   return { call, reply };
 }
 
-describe.each<Upload>(['Upload', 'Read'])('the client stream %s', (method) => {
+describe.each<Upload>(['Upload', 'Read', 'ReadAndCatch'])('the client stream %s', (method) => {
   it('delivers all rows that were sent while the key was busy, without a warning', async () => {
     const lease = await locks.acquire('import');
     const { call, reply } = upload(method);
@@ -135,6 +149,13 @@ describe.each<Upload>(['Upload', 'Read'])('the client stream %s', (method) => {
     await lease.release();
     expect(await locks.using('import', () => 'free')).toBe('free');
   });
+});
+
+it('a handler that catches the error of a locked method can send it to the client', async () => {
+  await getLocker(locks, 'default', 'the spec')?.close();
+  const { call, reply } = upload('ReadAndCatch');
+  call.end();
+  expect(await reply).toBe(status.UNKNOWN);
 });
 
 describe('after a deadline has passed in the wait for the lock', () => {
