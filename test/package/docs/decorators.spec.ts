@@ -68,7 +68,7 @@ class OtherImports {
     done(null, { count: rows.length });
   }
 
-  /** The form for NestJS 10. */
+  /** The form for the versions of NestJS that do not catch the handler's errors. */
   @GrpcStreamCall('Imports')
   async readAndCatch(call: AsyncIterable<Row>, done: Callback): Promise<void> {
     await this.read(call, done).catch((error: unknown) => done(error as ServiceError));
