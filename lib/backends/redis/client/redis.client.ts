@@ -18,6 +18,8 @@ export interface RedisClient extends ScriptClient {
   readonly options: {
     readonly keyPrefix?: string | undefined;
     readonly db?: number | undefined;
+    /** Whether the driver sends INFO on each new connection. */
+    readonly enableReadyCheck?: boolean | undefined;
     readonly host?: string | undefined;
     readonly port?: number | undefined;
     readonly path?: string | undefined;

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { LockBackendError } from '../../../core/contract/errors.js';
+import { isOutage, LockBackendError } from '../../../core/contract/errors.js';
 import { toStoreKey } from '../../../core/contract/key.js';
 import type { KeyNames } from './key-names.js';
 import type { LockOperations } from './lock.operations.js';
@@ -33,7 +33,7 @@ export interface StartupCheckOptions {
 }
 
 /**
- * Checks for a sharding proxy, and then the server's version, eviction policy, clock, cluster slots and privileges, so
+ * Checks for a sharding proxy, and the server's version, eviction policy, clock, cluster slots and privileges, so
  * that configuration problems show at startup instead of under load.
  *
  * A denied command fails the startup. If the user is restricted to a namespace, it only causes a warning.
@@ -41,15 +41,9 @@ export interface StartupCheckOptions {
  * @throws LockBackendError if locks cannot work on this server, or if `strict` is set and the server may evict locks
  */
 export async function runStartupChecks(options: StartupCheckOptions): Promise<void> {
-  const { client, operations, shardProbe, getKeyNames, namespace, onWarning } = options;
-  const probeResult = await probeForShards(options, namespace);
-  const masters = 'nodes' in client ? client.nodes('master') : [client];
-  for (const master of masters) {
-    // twemproxy closes the connection on INFO, and another proxy would describe only itself or one shard.
-    if (!shardProbe.hasShards) await checkInfo(master, options);
-    // If ioredis cannot select the database, it silently uses database 0. Selecting it again exposes the error.
-    if (master.options.db) await master.call('select', master.options.db);
-  }
+  const { client, operations, getKeyNames, namespace, onWarning } = options;
+  const probing = probeForShards(options, namespace);
+  const [probeResult] = await Promise.all([probing, checkMasters(options, probing)]);
   if (client.isCluster) await checkSlots(client, onWarning);
   const isRestricted = !(await checkPrivileges(client, operations, getKeyNames(PROBE_KEY)));
   if (isRestricted) await checkRestrictedUser(options);
@@ -70,6 +64,26 @@ async function probeForShards(options: StartupCheckOptions, namespace: string): 
     return 'inconclusive';
   }
   return await shardProbe.run(client, names);
+}
+
+/** Runs beside the probe if possible, so that a distant server is still refused within the operation timeout. */
+async function checkMasters(options: StartupCheckOptions, probing: Promise<ProbeResult>): Promise<void> {
+  const { client, shardProbe } = options;
+  // twemproxy closes the connection on INFO. A server that passes the driver's ready check does not.
+  if (!client.options.enableReadyCheck) await probing;
+  const masters = 'nodes' in client ? client.nodes('master') : [client];
+  try {
+    for (const master of masters) {
+      if (!shardProbe.hasShards) await checkInfo(master, options);
+      // If ioredis cannot select the database, it silently uses database 0. Selecting it again exposes the error.
+      if (master.options.db) await master.call('select', master.options.db);
+    }
+  } catch (error) {
+    // The application starts in spite of an outage, and its first lock must know about shards.
+    const failsStartup = error instanceof LockBackendError && !isOutage(error);
+    if (!failsStartup) await probing;
+    throw error;
+  }
 }
 
 /** Checks the version, the cluster mode, the eviction policy and the clock of one server, unless INFO is denied. */

@@ -3,6 +3,7 @@ import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { redis, type RedisLockOptions } from '../../../../lib/backends/redis/index.js';
 import { Locker } from '../../../../lib/core/index.js';
+import { latency } from '../../../support/proxy/latency.toxic.js';
 import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
 import { LEAST_PRIVILEGES } from '../../../support/servers/least-privileges.js';
 import { type RedisServer, startRedis } from '../../../support/servers/redis-server.js';
@@ -57,6 +58,38 @@ it('takes two requests before INFO, and leaves no key', async () => {
   expect(await start({ url: proxy.url, connection: { enableReadyCheck: false, disableClientInfo: true } })).toEqual([]);
   expect(commands).toEqual(['auth', 'eval', 'del', 'info', 'evalsha', 'evalsha', 'ping', 'quit']);
   expect(await listProbeKeys()).toEqual([]);
+});
+
+describe('if the ready check has shown that the server answers INFO', () => {
+  afterEach(() => server.administer((admin) => admin.flushall()));
+
+  it('does not delay the refusal of a server that evicts locks', async () => {
+    const setEviction = (limit: string, policy: string): Promise<unknown> =>
+      server.administer((admin) =>
+        Promise.all([admin.config('SET', 'maxmemory', limit), admin.config('SET', 'maxmemory-policy', policy)]),
+      );
+    // As with a distant server, the probe does not end within the operation timeout.
+    proxy.filter((_, chunk) => (chunk.includes('\r\ndel\r\n') ? Buffer.alloc(0) : chunk));
+    await setEviction('100mb', 'volatile-lru');
+    const findings = await start({ url: proxy.url, strict: true });
+    await setEviction('0', 'noeviction');
+    expect(findings).toMatchObject([{ message: expect.stringContaining('may evict locks'), transient: false }]);
+  });
+
+  it('ends before the startup does, even if INFO then gets an imitated outage', async () => {
+    let hasProbed = false;
+    proxy.filter((direction, chunk) => {
+      hasProbed ||= chunk.includes('nestjs-locked:probe');
+      if (direction === 'toServer' || !hasProbed) return chunk;
+      return Buffer.from(chunk.toString().replace(/\$\d+\r\n# Server.*/s, '-LOADING Redis is loading\r\n'));
+    });
+    proxy.add(latency({ latencyMs: 50 }));
+    const locker = new Locker(redis({ url: proxy.url }));
+    const failure = await locker.ping().catch((error: unknown) => error);
+    const keys = await listProbeKeys();
+    await locker.close();
+    expect([failure, keys]).toMatchObject([{ transient: true }, []]);
+  });
 });
 
 it('does not run during the locks of a Locker that is never pinged, which stay batched', async () => {
@@ -137,6 +170,9 @@ it.each([
 });
 
 describe('with imitated replies', () => {
+  /** The reply to INFO can follow in the same chunk. */
+  const replaceFirstLine = (chunk: Buffer, line: string): Buffer => Buffer.from(chunk.toString().replace(/^.*/, line));
+
   /** Replaces the first reply to a request that contains `text`. */
   function replaceReply(text: string, reply: string): void {
     let state: 'waiting' | 'sent' | 'replaced' = 'waiting';
@@ -144,7 +180,7 @@ describe('with imitated replies', () => {
       if (direction === 'toServer' && state === 'waiting' && chunk.includes(text)) state = 'sent';
       if (direction === 'toServer' || state !== 'sent') return chunk;
       state = 'replaced';
-      return Buffer.from(`${reply}\r\n`);
+      return replaceFirstLine(chunk, reply);
     });
   }
   afterEach(() => server.administer((admin) => admin.flushall()));
@@ -173,8 +209,12 @@ describe('with imitated replies', () => {
     const commands: string[] = [];
     let isForDeadShard = false;
     proxy.filter((direction, chunk) => {
-      if (direction === 'toClient') return isForDeadShard ? Buffer.from('-ERR Connection refused\r\n') : chunk;
-      isForDeadShard = chunk.includes('lock:shop:');
+      if (direction === 'toClient') {
+        const reply = isForDeadShard ? replaceFirstLine(chunk, '-ERR Connection refused') : chunk;
+        isForDeadShard = false;
+        return reply;
+      }
+      isForDeadShard ||= chunk.includes('lock:shop:');
       if (chunk.includes('\r\ndel\r\n')) commands.push('del');
       return chunk;
     });
