@@ -24,7 +24,8 @@
  * | a call of this process with `wait: 0`    | first waits for the offer to end | finds the key busy             |
  *
  * A subscription under a new lease causes a warning, because the method's checks may no longer be true. A call that has
- * joined an exclusive lease during the method or the offer ends before the subscription starts.
+ * joined an exclusive lease during the method or the offer ends before the subscription starts. On a read lock or a
+ * permit, it runs beside the subscription, so both count as one holder.
  *
  * An Observable that waits for a task of its method deadlocks if that task waits for the key. The task's `wait` ends the
  * deadlock, but `once()` waits without a limit.

@@ -121,10 +121,10 @@ describe("the task of a nested method that has joined its caller's lease", () =>
     expect([await payment, await task]).toEqual([1, 2]);
   });
 
-  it.each<[string, LockedOptions<'throw'>, string[]]>([
-    ["runs beside the caller's Observable under a read lock", { mode: 'shared' }, ['task', 'Observable', 'writer']],
-    ["does not share the permit of the caller's Observable", { permits: 2 }, ['Observable', 'writer', 'task']],
-  ])('%s, while a writer waits', async (_, options, expected) => {
+  it.each<[string, LockedOptions<'throw'>]>([
+    ['a read lock', { mode: 'shared' }],
+    ['a permit', { permits: 2 }],
+  ])("runs beside the caller's Observable under %s, although a writer waits", async (_, options) => {
     const ended: string[] = [];
     const calls: Promise<unknown>[] = [];
     const nested = shop.define(() => {
@@ -143,7 +143,7 @@ describe("the task of a nested method that has joined its caller's lease", () =>
     await setImmediate();
     await shop.clock.advance(300);
     await Promise.all(calls);
-    expect(ended).toEqual(expected);
+    expect(ended).toEqual(['task', 'Observable', 'writer']);
   });
 
   it("joins its method's lease, if the caller's Observable waits for that method", async () => {
