@@ -74,6 +74,7 @@ export class RedisBackend implements LockBackend, WakeListener {
   #openOperations: LockOperations | undefined;
   #channel: WakeChannel | undefined;
   #startupChecks: Promise<void> | undefined;
+  #closeCount = 0;
 
   constructor(settings: RedisSettings) {
     this.#settings = settings;
@@ -121,12 +122,16 @@ export class RedisBackend implements LockBackend, WakeListener {
   }
 
   async ping(namespace = ''): Promise<void> {
-    await this.#explainTimeout((this.#startupChecks ??= this.#runStartupChecks(namespace)));
+    const assertOpen = this.#watchClose();
+    await this.#explainTimeout((this.#startupChecks ??= this.#runStartupChecks(namespace, assertOpen)));
+    assertOpen();
     await this.#connections.ready();
+    assertOpen();
     await this.#connections.commands.call('ping');
   }
 
   async close(): Promise<void> {
+    this.#closeCount++;
     const closedError = new LockBackendError('The connection to Redis was closed while waiting for the lock.', {
       backend: this.name,
       outcome: 'unknown',
@@ -180,7 +185,7 @@ export class RedisBackend implements LockBackend, WakeListener {
       connectionError: () => this.#connections.connectionError,
       wakeAddress: () => this.#channel?.address ?? '',
       disconnectCount: () => this.#connections.disconnectCount,
-      hasShards: () => this.#shardProbe.hasShards,
+      mayHaveShards: () => this.#shardProbe.mayHaveShards,
     }));
   }
 
@@ -212,17 +217,31 @@ export class RedisBackend implements LockBackend, WakeListener {
     return withTimeout(checks, TIMEOUT_SHARES.redisReply * this.#connections.timeoutMs, { onTimeout });
   }
 
+  /** Returns a function that throws once `close()` has been called. The next step of a ping would reopen the connections. */
+  #watchClose(): () => void {
+    const closeCount = this.#closeCount;
+    return () => {
+      if (this.ownsConnections && this.#closeCount > closeCount)
+        throw toBackendError(new Error('Connection is closed.'));
+    };
+  }
+
   /** `ping()` runs these checks once, and again only if they failed. */
-  async #runStartupChecks(namespace: string): Promise<void> {
+  async #runStartupChecks(namespace: string, assertOpen: () => void): Promise<void> {
     const { strict, onWarning } = this.#settings;
     const client = this.#connections.commands;
     try {
       await this.#connections.ready();
+      assertOpen();
       await runStartupChecks({
         client,
         operations: this.#operations,
         shardProbe: this.#shardProbe,
-        getKeyNames: (key) => this.#getKeyNames(key),
+        getKeyNames: (key) => {
+          assertOpen();
+          return this.#getKeyNames(key);
+        },
+        assertOpen,
         namespace,
         strict,
         onWarning,

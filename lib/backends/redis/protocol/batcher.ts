@@ -77,8 +77,8 @@ export class Batcher {
     /** Returns the lines that precede the operations in the script's argument. */
     private readonly header: () => string,
     private readonly operationTimeoutMs = OPERATION_TIMEOUT_MS,
-    /** Whether a proxy sends each script to the shard of its first key. */
-    private readonly hasShards: () => boolean = () => false,
+    /** Whether a proxy may send each script to the shard of its first key. */
+    private readonly mayHaveShards: () => boolean = () => false,
   ) {}
 
   /** @param isUrgent whether the operation may overtake unsent operations of its group */
@@ -110,7 +110,7 @@ export class Batcher {
   #drain(group: Group): void {
     while (group.queued > 0 && group.inFlight < MAX_IN_FLIGHT) {
       const batch = group.take(MAX_BATCH_SIZE);
-      if (!this.hasShards()) this.#sendBatch(group, batch);
+      if (!this.mayHaveShards()) this.#sendBatch(group, batch);
       else for (const part of splitByFirstKey(batch)) this.#sendBatch(group, part);
     }
   }

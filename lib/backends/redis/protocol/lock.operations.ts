@@ -56,8 +56,8 @@ export interface OperationsOptions {
   readonly disconnectCount?: () => number;
   /** Returns the reason why connecting fails, if it does. */
   readonly connectionError?: () => unknown;
-  /** Whether a sharding proxy has been detected. Only operations with the same first key may then share a script. */
-  readonly hasShards?: () => boolean;
+  /** Whether the server may be a sharding proxy. Only operations with the same first key may then share a script. */
+  readonly mayHaveShards?: () => boolean;
   /** The operation timeout, in ms. */
   readonly timeoutMs?: number;
 }
@@ -103,7 +103,7 @@ export class LockOperations {
         () => client(role),
         () => `${wakeAddress()}\n${String(gapMs)}\n`,
         options.timeoutMs,
-        options.hasShards,
+        options.mayHaveShards,
       );
     const grants = createBatcher('grants');
     this.#batchers = hasSeparateConnections

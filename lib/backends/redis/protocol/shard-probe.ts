@@ -31,6 +31,7 @@ export type ProbeResult = 'conclusive' | 'denied' | 'inconclusive';
  */
 export class ShardProbe {
   #hasShards = false;
+  #runningCount = 0;
 
   constructor(private readonly onWarning: OnWarning) {}
 
@@ -39,12 +40,26 @@ export class ShardProbe {
     return this.#hasShards;
   }
 
+  /** Also `true` during a probe. On a distant server, that outlasts the startup, so the first locks do not know its result. */
+  get mayHaveShards(): boolean {
+    return this.#hasShards || this.#runningCount > 0;
+  }
+
   /**
    * @param names a lock after which the keys are named, so that an ACL which allows the lock also allows them
    * @throws the driver's error if the connection fails, or the server becomes unavailable during the probe
    */
   async run(client: RedisClient, names: KeyNames): Promise<ProbeResult> {
     if (this.#hasShards) return 'conclusive';
+    this.#runningCount++;
+    try {
+      return await this.#findShards(client, names);
+    } finally {
+      this.#runningCount--;
+    }
+  }
+
+  async #findShards(client: RedisClient, names: KeyNames): Promise<ProbeResult> {
     const keys = Array.from({ length: KEY_COUNT }, () =>
       names.companionKey(`probe{${randomBytes(8).toString('hex')}}`),
     );

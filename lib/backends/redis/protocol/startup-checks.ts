@@ -25,6 +25,8 @@ export interface StartupCheckOptions {
   readonly operations: LockOperations;
   readonly shardProbe: ShardProbe;
   readonly getKeyNames: (key: string) => KeyNames;
+  /** Throws if the backend has been closed, and `operations` would reopen it. */
+  readonly assertOpen?: () => void;
   /** The Locker's default namespace, or an empty string. */
   readonly namespace: string;
   /** Whether a server that may evict locks causes an error instead of a warning. */
@@ -41,11 +43,11 @@ export interface StartupCheckOptions {
  * @throws LockBackendError if locks cannot work on this server, or if `strict` is set and the server may evict locks
  */
 export async function runStartupChecks(options: StartupCheckOptions): Promise<void> {
-  const { client, operations, getKeyNames, namespace, onWarning } = options;
+  const { client, getKeyNames, namespace, onWarning } = options;
   const probing = probeForShards(options, namespace);
   const [probeResult] = await Promise.all([probing, checkMasters(options, probing)]);
   if (client.isCluster) await checkSlots(client, onWarning);
-  const isRestricted = !(await checkPrivileges(client, operations, getKeyNames(PROBE_KEY)));
+  const isRestricted = !(await checkPrivileges(options, getKeyNames(PROBE_KEY)));
   if (isRestricted) await checkRestrictedUser(options);
   // The test lock has just reached its server, even if the shard of the first probe is down.
   if (probeResult === 'inconclusive') await probeForShards(options, isRestricted ? namespace : '');
@@ -132,10 +134,10 @@ async function readInfo(master: RedisClient): Promise<string> {
 
 /** Only warns, because a user that is restricted to some keys may still be allowed all those that the application locks. */
 async function checkRestrictedUser(options: StartupCheckOptions): Promise<void> {
-  const { client, operations, getKeyNames, namespace, onWarning } = options;
+  const { client, getKeyNames, namespace, onWarning } = options;
   const probe = getKeyNames(toStoreKey(namespace, PROBE_KEY));
   try {
-    if (namespace !== '' && (await checkPrivileges(client, operations, probe))) return;
+    if (namespace !== '' && (await checkPrivileges(options, probe))) return;
   } catch (error) {
     if (!(error instanceof LockBackendError) || error.transient) throw error;
     onWarning('redis-commands-denied', error.message);
@@ -177,7 +179,8 @@ async function checkSlots(client: RedisClient, onWarning: OnWarning): Promise<vo
  *
  * @returns `false` if the user may not access the keys of the probe
  */
-async function checkPrivileges(client: RedisClient, operations: LockOperations, probe: KeyNames): Promise<boolean> {
+async function checkPrivileges(options: StartupCheckOptions, probe: KeyNames): Promise<boolean> {
+  const { client, operations, assertOpen } = options;
   const [holder, waiter] = [randomUUID(), randomUUID()];
   const request = { leaseMs: 1_000, turns: 1 };
   try {
@@ -186,6 +189,7 @@ async function checkPrivileges(client: RedisClient, operations: LockOperations, 
       operations.acquire(probe, { ...request, owner: holder }, 0),
       operations.acquire(probe, { ...request, owner: waiter }, request.leaseMs),
     ]);
+    assertOpen?.();
     await Promise.all([
       held.granted && operations.renew(probe, held.value.text, request.leaseMs),
       operations.leave(probe, holder),

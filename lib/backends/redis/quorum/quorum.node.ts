@@ -51,7 +51,7 @@ export class QuorumNode {
       timeoutMs,
       wakeAddress: () => '',
       disconnectCount: () => this.#connections.disconnectCount,
-      hasShards: () => this.#shardProbe.hasShards,
+      mayHaveShards: () => this.#shardProbe.mayHaveShards,
     });
     this.#unwatch = this.#watchConnection();
   }

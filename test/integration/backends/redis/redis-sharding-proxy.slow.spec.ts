@@ -5,6 +5,7 @@ import { runReadOnlyCheck } from '../../../../lib/core/backend/read-only-check.j
 import { type Hold, type Lease, type LockBackend, Locker } from '../../../../lib/core/index.js';
 import { describeLockBackend } from '../../../../lib/testing/index.js';
 import { listLeftoverKeys } from '../../../support/clients/leftover-keys.js';
+import { latency } from '../../../support/proxy/latency.toxic.js';
 import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
 import { CONCURRENT_RUNNER, IS_FULL_RUN } from '../../../support/rounds.js';
 import { type RedisServer, startRedis } from '../../../support/servers/redis-server.js';
@@ -91,6 +92,25 @@ describe.each([
       expect(await findSecondHolders(first, await start())).toEqual([]);
       await first.close();
       client.destroy();
+    });
+
+    it('gives no key a second holder while the probe still runs, as after the timeout of a slow startup', async () => {
+      const second = await start();
+      const network = await TcpProxy.start(proxy.url);
+      network.add(latency({ latencyMs: 20 }));
+      const first = createLocker(open({ url: network.url }));
+      const [, secondHolders] = await Promise.all([
+        first.ping(),
+        new Promise((resolve) => {
+          network.filter((_, chunk) => {
+            if (chunk.includes('\r\ndel\r\n')) resolve(findSecondHolders(first, second));
+            return chunk;
+          });
+        }),
+      ]);
+      await first.close();
+      await network.close();
+      expect(secondHolders).toEqual([]);
     });
 
     it('renews and releases a burst of locks on their own shards', async () => {
