@@ -121,7 +121,7 @@ describe("the task of a nested method that has joined its caller's lease", () =>
     expect([await payment, await task]).toEqual([1, 2]);
   });
 
-  it.each<[string, LockedOptions<'throw'>]>([
+  it.each<[string, { mode?: 'shared'; permits?: number }]>([
     ['a read lock', { mode: 'shared' }],
     ['a permit', { permits: 2 }],
   ])("runs beside the caller's Observable under %s, although a writer waits", async (_, options) => {
