@@ -31,7 +31,7 @@ export type ProbeResult = 'conclusive' | 'denied' | 'inconclusive';
  */
 export class ShardProbe {
   #hasShards = false;
-  #runningCount = 0;
+  #isConfirming = false;
 
   constructor(private readonly onWarning: OnWarning) {}
 
@@ -40,9 +40,12 @@ export class ShardProbe {
     return this.#hasShards;
   }
 
-  /** Also `true` during a probe. On a distant server, that outlasts the startup, so the first locks do not know its result. */
+  /**
+   * Also `true` while the second script runs, which can outlast the startup on a distant server. It is `false` before that,
+   * because a single server that lacks the lock script would receive its source once for each key of a burst.
+   */
   get mayHaveShards(): boolean {
-    return this.#hasShards || this.#runningCount > 0;
+    return this.#hasShards || this.#isConfirming;
   }
 
   /**
@@ -51,15 +54,6 @@ export class ShardProbe {
    */
   async run(client: RedisClient, names: KeyNames): Promise<ProbeResult> {
     if (this.#hasShards) return 'conclusive';
-    this.#runningCount++;
-    try {
-      return await this.#findShards(client, names);
-    } finally {
-      this.#runningCount--;
-    }
-  }
-
-  async #findShards(client: RedisClient, names: KeyNames): Promise<ProbeResult> {
     const keys = Array.from({ length: KEY_COUNT }, () =>
       names.companionKey(`probe{${randomBytes(8).toString('hex')}}`),
     );
@@ -74,9 +68,14 @@ export class ShardProbe {
     }
     const deleted = await deleteKeys(client, keys);
     if (deleted === keys.length) return 'conclusive';
-    const hasRemainingKeys = (await runScript()) > 0;
-    if (deleted === undefined || !hasRemainingKeys) return 'inconclusive';
-    this.#hasShards = true;
+    this.#isConfirming = true;
+    try {
+      const hasRemainingKeys = (await runScript()) > 0;
+      if (deleted === undefined || !hasRemainingKeys) return 'inconclusive';
+      this.#hasShards = true;
+    } finally {
+      this.#isConfirming = false;
+    }
     this.onWarning(
       'redis-sharding-proxy',
       'Redis is behind a sharding proxy, which is not supported. Each lock is now sent in its own script, and waiters ' +

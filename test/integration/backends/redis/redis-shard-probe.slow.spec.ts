@@ -92,6 +92,21 @@ describe('if the ready check has shown that the server answers INFO', () => {
   });
 });
 
+it('leaves the locks batched that are requested while it runs', async () => {
+  await start({ url: server.url });
+  const locker = new Locker(redis({ url: proxy.url }));
+  await locker.using('connect', () => undefined);
+  const commands = recordCommands();
+  proxy.add(latency({ latencyMs: 20 }));
+  const keys = Array.from({ length: 20 }, (_, i) => `order:${String(i)}`);
+  await Promise.all([locker.ping(), ...keys.map((key) => locker.acquire(key, { wait: 0 }))]);
+  const scripts = commands.filter((name) => name === 'evalsha');
+  await locker.close({ drain: 0 });
+  await server.administer((admin) => admin.flushall());
+  // Two are for the test lock.
+  expect(scripts).toHaveLength(3);
+});
+
 it('does not run during the locks of a Locker that is never pinged, which stay batched', async () => {
   await start({ url: server.url });
   const commands = recordCommands();

@@ -94,16 +94,17 @@ describe.each([
       client.destroy();
     });
 
-    it('gives no key a second holder while the probe still runs, as after the timeout of a slow startup', async () => {
+    it("gives no key a second holder during the probe's second script, which a slow startup does not await", async () => {
       const second = await start();
       const network = await TcpProxy.start(proxy.url);
       network.add(latency({ latencyMs: 20 }));
       const first = createLocker(open({ url: network.url }));
+      let scriptCount = 0;
       const [, secondHolders] = await Promise.all([
         first.ping(),
         new Promise((resolve) => {
           network.filter((_, chunk) => {
-            if (chunk.includes('\r\ndel\r\n')) resolve(findSecondHolders(first, second));
+            if (chunk.includes('\r\neval\r\n') && ++scriptCount === 2) resolve(findSecondHolders(first, second));
             return chunk;
           });
         }),
