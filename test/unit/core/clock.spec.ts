@@ -55,12 +55,16 @@ describe('systemClock', () => {
 
   test('keeps the process alive for a waiter, but not for a held or released lease', async () => {
     const before = countTimers();
-    const backend = new FaultyBackend(systemClock);
+    // The timers are real, but the test sets the time. After a stall, an overdue timer would be an immediate.
+    let now = 0;
+    const clock = { ...systemClock, mono: () => now, wall: () => now };
+    const backend = new FaultyBackend(clock);
     const renewed = gate();
     backend.always.renew = (apply) => (renewed.open(), apply());
-    const locker = new Locker(backend);
+    const locker = new Locker(backend, { clock });
     const lease = await locker.acquire('k', { lease: 1_500, maxHold: '1m' });
     expect(countTimers()).toBe(before);
+    now = 600;
     // Wait until the renewal timer has fired and been set again. Jest starts and stops its own timers, so take a new
     // baseline and only compare counts that follow it immediately.
     await renewed.opened;
