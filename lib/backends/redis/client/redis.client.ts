@@ -20,6 +20,8 @@ export interface RedisClient extends ScriptClient {
     readonly db?: number | undefined;
     /** Whether the driver sends INFO on each new connection. */
     readonly enableReadyCheck?: boolean | undefined;
+    /** Whether the driver resends the commands that were in flight when a connection was lost. */
+    readonly autoResendUnfulfilledCommands?: boolean | undefined;
     readonly host?: string | undefined;
     readonly port?: number | undefined;
     readonly path?: string | undefined;

@@ -58,7 +58,7 @@ export class ShardProbe {
       names.companionKey(`probe{${randomBytes(8).toString('hex')}}`),
     );
     const runScript = async (...args: number[]): Promise<number> =>
-      Number(await client.eval(PROBE_SOURCE, 1 + keys.length, names.lock, ...keys, ...args));
+      Number(await awaitReply(client, client.eval(PROBE_SOURCE, 1 + keys.length, names.lock, ...keys, ...args)));
 
     try {
       if ((await runScript(KEY_TTL_MS)) < 0) return 'inconclusive';
@@ -86,6 +86,19 @@ export class ShardProbe {
   }
 }
 
+/** If ioredis may not resend a command, it never settles it after a lost connection. Every later ping would wait for it. */
+function awaitReply(client: RedisClient, reply: Promise<unknown>): Promise<unknown> {
+  if (client.options.autoResendUnfulfilledCommands !== false) return reply;
+  return new Promise((resolve, reject) => {
+    const onClose = (): void => {
+      client.off('close', onClose);
+      reject(new Error('Connection is closed.'));
+    };
+    client.on('close', onClose);
+    reply.finally(() => client.off('close', onClose)).then(resolve, reject);
+  });
+}
+
 /** The errors of some proxies have no code, so only the state of the client tells them from a lost connection. */
 function isConnectionFailure(client: RedisClient, error: unknown): boolean {
   return !isErrorReply(error) && client.status !== 'ready';
@@ -104,7 +117,7 @@ function classifyRefusal(error: unknown): ProbeResult {
  */
 async function deleteKeys(client: RedisClient, keys: readonly string[]): Promise<number | undefined> {
   try {
-    return Number(await client.call('del', ...keys));
+    return Number(await awaitReply(client, client.call('del', ...keys)));
   } catch (error) {
     if (String(error).includes('NOREPLICAS')) return undefined;
     // In an outage, the keys remain on a single server too, and would be mistaken for shards.

@@ -166,6 +166,32 @@ it('does not mistake a DEL that the driver has sent twice for shards', async () 
   expect(String(await dropped)).toBe(':64\r\n');
 });
 
+it('batches locks again after its second script has found no shards', async () => {
+  const dropped = proxy.dropNextReply((chunk) => chunk.includes('\r\ndel\r\n'));
+  const locker = new Locker(redis({ url: proxy.url }));
+  await Promise.all([locker.ping(), dropped]);
+  const commands = recordCommands();
+  const leases = await Promise.all(['a', 'b', 'c'].map((key) => locker.acquire(key, { wait: 0 })));
+  const scripts = commands.filter((name) => name === 'evalsha');
+  await Promise.all(leases.map((lease) => lease.release()));
+  await locker.close();
+  expect(scripts).toHaveLength(1);
+});
+
+it.each(['eval', 'del'])('runs again if a client that resends nothing loses the reply to %s', async (command) => {
+  const client = new Redis(proxy.url, { autoResendUnfulfilledCommands: false, enableReadyCheck: false });
+  const locker = new Locker(redis({ client }));
+  const dropped = proxy.dropNextReply((chunk) => chunk.includes(`\r\n${command}\r\n`));
+  const failure = await locker.ping().catch((error: unknown) => error);
+  await dropped;
+  const [secondPing] = await Promise.allSettled([locker.ping()]);
+  await locker.close();
+  const listenerCount = client.listenerCount('close');
+  client.disconnect();
+  await server.administer((admin) => admin.flushall());
+  expect([failure, secondPing, listenerCount]).toMatchObject([{ transient: true }, { status: 'fulfilled' }, 0]);
+});
+
 it.each([
   ['is full', ['CONFIG', 'SET', 'maxmemory', '1'], ['CONFIG', 'SET', 'maxmemory', '0'], 'maxmemory'],
   [
