@@ -88,14 +88,15 @@ export class ShardProbe {
 
 /** If ioredis may not resend a command, it never settles it after a lost connection. Every later ping would wait for it. */
 function awaitReply(client: RedisClient, reply: Promise<unknown>): Promise<unknown> {
-  if (client.options.autoResendUnfulfilledCommands !== false) return reply;
+  // The command of a client that is not ready waits in the offline queue, which survives a reconnection.
+  if (client.options.autoResendUnfulfilledCommands !== false || client.status !== 'ready') return reply;
   return new Promise((resolve, reject) => {
-    const onClose = (): void => {
-      client.off('close', onClose);
+    const onReconnecting = (): void => {
+      client.off('reconnecting', onReconnecting);
       reject(new Error('Connection is closed.'));
     };
-    client.on('close', onClose);
-    reply.finally(() => client.off('close', onClose)).then(resolve, reject);
+    client.on('reconnecting', onReconnecting);
+    reply.finally(() => client.off('reconnecting', onReconnecting)).then(resolve, reject);
   });
 }
 

@@ -1,7 +1,10 @@
 // The probe for a sharding proxy, on servers that have no shards.
+import { once } from 'node:events';
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { redis, type RedisLockOptions } from '../../../../lib/backends/redis/index.js';
+import { createKeyNames } from '../../../../lib/backends/redis/protocol/key-names.js';
+import { ShardProbe } from '../../../../lib/backends/redis/protocol/shard-probe.js';
 import { Locker } from '../../../../lib/core/index.js';
 import { latency } from '../../../support/proxy/latency.toxic.js';
 import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
@@ -186,10 +189,32 @@ it.each(['eval', 'del'])('runs again if a client that resends nothing loses the 
   await dropped;
   const [secondPing] = await Promise.allSettled([locker.ping()]);
   await locker.close();
-  const listenerCount = client.listenerCount('close');
+  const listenerCount = client.listenerCount('reconnecting');
   client.disconnect();
   await server.administer((admin) => admin.flushall());
   expect([failure, secondPing, listenerCount]).toMatchObject([{ transient: true }, { status: 'fulfilled' }, 0]);
+});
+
+it('waits for the first connection of a client that resends nothing, as in a quorum', async () => {
+  proxy.refuse();
+  const client = new Redis(proxy.url, { autoResendUnfulfilledCommands: false }).on('error', () => undefined);
+  const names = createKeyNames('k', 'lock:k', { isCluster: false, keyPrefix: '' });
+  const probing = Promise.allSettled([new ShardProbe(() => undefined).run(client, names)]);
+  await new Promise((resolve) => client.once('reconnecting', resolve));
+  await proxy.heal();
+  const results = await probing;
+  client.disconnect();
+  expect(results).toEqual([{ status: 'fulfilled', value: 'conclusive' }]);
+});
+
+it('stays within the listener limit of a client that resends nothing and serves ten backends', async () => {
+  const client = new Redis(proxy.url, { autoResendUnfulfilledCommands: false });
+  await once(client, 'ready');
+  const counts: number[] = [];
+  client.on('newListener', (event: string) => counts.push(client.listenerCount(event) + 1));
+  const findings = await Promise.all(Array.from({ length: 10 }, () => start({ client })));
+  client.disconnect();
+  expect([findings.flat(), Math.max(...counts)]).toEqual([[], 10]);
 });
 
 it.each([
