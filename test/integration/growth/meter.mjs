@@ -16,11 +16,15 @@ function post(method, parameters) {
 post('Profiler.enable');
 post('Profiler.startPreciseCoverage', { callCount: true, detailed: true });
 
-/** Returns how many functions and blocks of the package have run since the last call. */
+/**
+ * Returns the package's work since the last call: for each function, how often its most frequent block has run. A sum over
+ * all blocks would be unstable. V8 omits a block that has the count of its parent, so one timer that takes a rare branch
+ * would add the counts of all other calls again.
+ */
 export function countOperations() {
   const scripts = post('Profiler.takePreciseCoverage').result.filter(({ url }) => /\/dist\/(lib|compiled)\//.test(url));
-  const ranges = scripts.flatMap(({ functions }) => functions).flatMap((entry) => entry.ranges);
-  return ranges.reduce((sum, { count }) => sum + count, 0);
+  const functions = scripts.flatMap((script) => script.functions);
+  return functions.reduce((sum, { ranges }) => sum + Math.max(...ranges.map(({ count }) => count)), 0);
 }
 
 export function measureHeap() {
