@@ -174,7 +174,8 @@ describe('a server that requires a client certificate', () => {
     await copyFile(renewed.cert, files.cert);
     proxy.cut();
     await pollUntil('the connection has closed', () => Promise.resolve(lease.state === 'suspect'));
-    await expect(locker.ping()).rejects.toThrow('KEY_VALUES_MISMATCH');
+    // A ping would first wait for the pending heartbeat to fail, so its reason would race with the operation timeout.
+    await expect(locker.tryAcquire('other')).rejects.toThrow('KEY_VALUES_MISMATCH');
     await copyFile(renewed.key, files.key);
     await locker.ping();
 
