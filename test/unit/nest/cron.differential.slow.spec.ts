@@ -109,10 +109,13 @@ describe('the ticks of a cron expression', () => {
         const cronJob = createCronJob(expression, zone);
         const schedules = getSchedules(cronJob, expression, zone);
         const getOffset = (time: number) => schedules[0]!.offsetAt!(time);
+        const isAwayFromChange = (time: number) => getOffset(time - 4 * HOUR) === getOffset(time + 4 * HOUR);
         let time = toInstant('01-01T00:00') + offset;
         for (let count = 0; count < 3; count++) {
           const firing = getNextFiring(cronJob, time);
-          fc.pre([time, firing].every((at) => getOffset(at - 4 * HOUR) === getOffset(at + 4 * HOUR)));
+          fc.pre(isAwayFromChange(time) && isAwayFromChange(firing));
+          // The `cron` of `@nestjs/schedule` 4 can miss a tick in a change, and then fires next at a time away from it.
+          if (IS_NESTJS_10) fc.pre(isAwayFromChange(schedules[0]!.nextDue(time + 1) ?? firing));
           for (const { nextDue, lastDue } of schedules) {
             expect(nextDue(time + 1)).toBe(firing);
             expect(lastDue(firing)).toBe(firing);
