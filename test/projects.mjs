@@ -1,4 +1,4 @@
-// The Jest projects. The path of a spec selects its project: the tag in `<name>.<tag>.spec.ts`, or else the innermost of
+// The test projects. The path of a spec selects its project: the tag in `<name>.<tag>.spec.ts`, or else the innermost of
 // the folders below. A spec fails on every machine if it starts something that its project does not declare.
 
 /**
