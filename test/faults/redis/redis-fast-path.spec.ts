@@ -12,9 +12,6 @@ const OWNERS = ['ann', 'bob'];
 /** A grant with many turns issues tokens ahead of the clock. */
 const TURNS = [1, 3, 500_000];
 
-/** Both scripts run concurrently, so the TTLs of their keys differ by less than this. */
-const TTL_TOLERANCE_MS = 1_000;
-
 type Operation = readonly [name: string, ...args: (string | number)[]];
 
 describe('the fast path of the lock script', () => {
@@ -38,6 +35,7 @@ describe('the fast path of the lock script', () => {
     const seen = new Set<string>();
     let micros = Date.now() * 1_000;
     let held = 'nothing';
+    let longestStepMs = 0;
     for (let step = 0; step < 100 * rounds('realHistories'); step++) {
       micros += Math.floor(random() * 30_000);
       const randomOperation = (): Operation =>
@@ -48,9 +46,14 @@ describe('the fast path of the lock script', () => {
           ['leave', pick(OWNERS), ''],
         ]);
       const batch = [randomOperation(), ...pick([[], [randomOperation()]])];
+      const startedAt = Date.now();
       const [fast, slow] = await Promise.all(sources.map((source, i) => run(source, String(i), batch, micros)));
+      longestStepMs = Math.max(longestStepMs, Date.now() - startedAt);
       expect({ step, batch, ...fast?.state }).toEqual({ step, batch, ...slow?.state });
-      fast!.ttls.forEach((ms, i) => expect(Math.abs(ms - slow!.ttls[i]!)).toBeLessThan(TTL_TOLERANCE_MS));
+      // Equal TTLs were set within one step, and are read within one step, however long a step takes.
+      for (const [i, ms] of fast!.ttls.entries()) {
+        expect(Math.abs(ms - slow!.ttls[i]!)).toBeLessThanOrEqual(2 * longestStepMs);
+      }
       held = fast!.state.lock ?? 'nothing';
       seen.add(`${batch[0]![0]} ${fast!.state.replies[0]![0]}`);
     }

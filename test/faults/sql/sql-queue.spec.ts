@@ -1,5 +1,4 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { PROVISIONAL_GRANT_MS } from '../../../lib/backends/sql/table/lock-row.js';
 import { type Lease, LockError, type Locker } from '../../../lib/core/index.js';
 import { ensureConnected } from '../../support/clients/ensure-connected.js';
 import { latency } from '../../support/proxy/toxics.js';
@@ -54,21 +53,6 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: the queue of a key', (engine
     await fixture.untilQueued('left', 0);
     await lease.release();
     await (await waiter.acquire('left', { wait: 0 })).release();
-  });
-
-  it('delays the next waiter only by one provisional grant if a waiter has died', async () => {
-    const lease = await fixture.locker().acquire('dead', { lease: LEASE_MS });
-    const table = await fixture.table();
-    await table.acquire('dead', 'killed', 1, LEASE_MS, true);
-    await table.close();
-    const waiting = wait(fixture.locker(), 'dead');
-    await fixture.untilQueued('dead', 2);
-    await lease.release();
-    const releasedAt = performance.now();
-    const next = await waiting;
-    expect(performance.now() - releasedAt).toBeGreaterThan(PROVISIONAL_GRANT_MS / 2);
-    expect(performance.now() - releasedAt).toBeLessThan(4 * PROVISIONAL_GRANT_MS);
-    await next.release();
   });
 
   describe('a lease that is shorter than a provisional grant expires on time', () => {

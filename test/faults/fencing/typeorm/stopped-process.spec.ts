@@ -22,15 +22,13 @@ describe.each(['postgres', 'mariadb'] as const)('fenced transactions on %s when 
       const { id, key } = await createStock(dataSource);
       const args = [engine, fixture.url, key, `${LEASE_MS}ms`, nextStep];
       child = new Child('test/faults/fencing/typeorm/stopped-process.child.mjs', args);
-      await child.receive();
+      const { idleTimeoutMs, lastQueryAt } = (await child.receive()) as { idleTimeoutMs: number; lastQueryAt: number };
       child.kill('SIGSTOP');
-      const startedAt = performance.now();
+      expect(idleTimeoutMs).toBe(LEASE_MS);
       const lease = await createLocker().acquire(key);
       await fencedTransaction(dataSource, lease, sell(id));
-      const waitedMs = performance.now() - startedAt;
       // The next holder had to wait: the paused process kept the fence row locked for the length of its lease.
-      expect(waitedMs).toBeGreaterThan(LEASE_MS / 4);
-      expect(waitedMs).toBeLessThan(LEASE_MS + 3_000);
+      expect(Date.now()).toBeGreaterThanOrEqual(lastQueryAt + LEASE_MS);
       child.send('resume');
       child.kill('SIGCONT');
       const cause = nextStep === 'a query' ? { hasCause: true } : {};

@@ -2,6 +2,7 @@ import { PROVISIONAL_GRANT_MS } from '../../../lib/backends/sql/table/lock-row.j
 import { ensureConnected } from '../../support/clients/ensure-connected.js';
 import { type Engine, SqlFixture } from '../../support/fixtures/sql.fixture.js';
 
+const LEASE_MS = 20_000;
 const STALL_MS = 2_000;
 const CASES = [
   ['killed', 'holder'],
@@ -49,4 +50,19 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: the next waiter gets the key
     },
     60_000,
   );
+
+  it.concurrent('one provisional grant after the release, if a waiter has died', async () => {
+    const lease = await fixture.locker().acquire('dead', { lease: LEASE_MS });
+    const table = await fixture.table();
+    await table.acquire('dead', 'killed', 1, LEASE_MS, true);
+    await table.close();
+    const waiting = fixture.locker().acquire('dead', { lease: LEASE_MS, wait: 20_000 });
+    await fixture.untilQueued('dead', 2);
+    await lease.release();
+    const releasedAt = performance.now();
+    const next = await waiting;
+    expect(performance.now() - releasedAt).toBeGreaterThan(PROVISIONAL_GRANT_MS / 2);
+    expect(performance.now() - releasedAt).toBeLessThan(4 * PROVISIONAL_GRANT_MS);
+    await next.release();
+  });
 });
