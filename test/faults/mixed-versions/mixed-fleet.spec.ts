@@ -1,5 +1,6 @@
 // Runs each release from storage format 2 on with current processes: the queue, shared locks, permits, jobs, heartbeats
-// and claims. A quick run omits some of the older releases, and only the previous release has the rounds of a full run.
+// and claims. A quick run has the previous release on every backend, and a sample of the older ones. Only the previous
+// release has the rounds of a full run.
 import { listReleasesFrom } from '../../support/package/releases.js';
 import { firstInQuickRun, halfInQuickRun, oneInQuickRun } from '../../support/rounds.js';
 import { DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../../support/security/dedicated-backends.js';
@@ -12,9 +13,12 @@ import { useRelease } from './fleet/use-release.js';
 describe('a mixed fleet with release 3d77914', () => {
   const getRelease = useRelease('3d77914');
 
-  describe.each(DEDICATED_BACKEND_NAMES)('on %s', (backend) => {
-    describeLocks(useFleet(getRelease, DEDICATED_BACKENDS[backend]), { hasQueue: backend !== 'sqlite' });
-  });
+  describe.each(oneInQuickRun(DEDICATED_BACKEND_NAMES.indexOf('postgres'), DEDICATED_BACKEND_NAMES))(
+    'on %s',
+    (backend) => {
+      describeLocks(useFleet(getRelease, DEDICATED_BACKENDS[backend]), { hasQueue: backend !== 'sqlite' });
+    },
+  );
 });
 
 describe('a mixed fleet with release 8c7f4f6', () => {
@@ -33,14 +37,11 @@ const RECENT_RELEASES = listReleasesFrom('2228004').reverse();
 describe.each(firstInQuickRun(RECENT_RELEASES))('a mixed fleet with release %s', (release) => {
   const getRelease = useRelease(release);
 
-  describe.each(oneInQuickRun(DEDICATED_BACKEND_NAMES.indexOf('postgres'), DEDICATED_BACKEND_NAMES))(
-    'on %s',
-    (backend) => {
-      const fleet = useFleet(getRelease, DEDICATED_BACKENDS[backend]);
-      describeLocks(fleet, { hasQueue: backend !== 'sqlite' });
-      describeOperations(fleet);
-      describeOtherKeys(fleet);
-      describeClaims(fleet);
-    },
-  );
+  describe.each(DEDICATED_BACKEND_NAMES)('on %s', (backend) => {
+    const fleet = useFleet(getRelease, DEDICATED_BACKENDS[backend]);
+    describeLocks(fleet, { hasQueue: backend !== 'sqlite' });
+    describeOperations(fleet);
+    describeOtherKeys(fleet);
+    describeClaims(fleet);
+  });
 });
