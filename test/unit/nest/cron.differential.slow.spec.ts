@@ -1,4 +1,5 @@
 // Compares our ticks with the times at which the timer of the `cron` package fires.
+import { runInNewContext } from 'node:vm';
 import { CronJob, CronTime } from 'cron';
 import { Cron as Croner } from 'croner';
 import fc from 'fast-check';
@@ -58,6 +59,11 @@ function getNextFiring(cronJob: CronJob, time: number): number {
   return cronJob.nextDate().toMillis();
 }
 
+/** Jest's timeout cannot interrupt a synchronous loop. */
+function interruptIfEndless<T>(work: () => T): T {
+  return runInNewContext('work()', { work }, { timeout: 10_000 }) as T;
+}
+
 function listUpTo(end: number, from: number, getNext: (time: number) => number | undefined): number[] {
   const times: number[] = [];
   for (let time = getNext(from); time !== undefined && time <= end; time = getNext(time)) {
@@ -104,6 +110,8 @@ describe('the ticks of a cron expression', () => {
     .filter((expression) => !/ 3[01]\S* (?:2|4|6|9|11|FEB)\S* \S+$/.test(expression));
 
   it.each(ZONES)('are the times at which `cron` fires, away from daylight saving changes, in %j', (zone) => {
+    // The clock skips the only tick of that day.
+    const examples: [string, number][] = zone.timeZone === 'Australia/Sydney' ? [['30 2 4 10 *', 0]] : [];
     fc.assert(
       fc.property(expressions, fc.integer({ min: 0, max: 365 * DAY }), (expression, offset) => {
         const cronJob = createCronJob(expression, zone);
@@ -112,10 +120,10 @@ describe('the ticks of a cron expression', () => {
         const isAwayFromChange = (time: number) => getOffset(time - 4 * HOUR) === getOffset(time + 4 * HOUR);
         let time = toInstant('01-01T00:00') + offset;
         for (let count = 0; count < 3; count++) {
-          const firing = getNextFiring(cronJob, time);
+          // The `cron` of `@nestjs/schedule` 4 can miss a tick in a change. It then fires much later, or never returns.
+          if (IS_NESTJS_10) fc.pre(isAwayFromChange(schedules[0]!.nextDue(time + 1) ?? time));
+          const firing = interruptIfEndless(() => getNextFiring(cronJob, time));
           fc.pre(isAwayFromChange(time) && isAwayFromChange(firing));
-          // The `cron` of `@nestjs/schedule` 4 can miss a tick in a change, and then fires next at a time away from it.
-          if (IS_NESTJS_10) fc.pre(isAwayFromChange(schedules[0]!.nextDue(time + 1) ?? firing));
           for (const { nextDue, lastDue } of schedules) {
             expect(nextDue(time + 1)).toBe(firing);
             expect(lastDue(firing)).toBe(firing);
@@ -124,7 +132,7 @@ describe('the ticks of a cron expression', () => {
           time = firing;
         }
       }),
-      { ...propertyRuns(50), seed: SEED + ZONES.indexOf(zone) },
+      { ...propertyRuns(50), seed: SEED + ZONES.indexOf(zone), examples },
     );
   });
 
