@@ -4,7 +4,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { fenceTableDdl } from '../../lib/fencing/index.js';
 import { type Engine, SqlFixture } from '../support/fixtures/sql.fixture.js';
 import { signalTree } from '../support/processes/signal-tree.js';
-import { rounds } from '../support/rounds.js';
+import { createSeededRandom } from '../support/random.js';
+import { rounds, SEED } from '../support/rounds.js';
 
 const SECONDS = rounds('fencedSeconds');
 const PROCESSES = 4;
@@ -21,14 +22,14 @@ interface Outcome {
 }
 
 /** For `ms`, stops random processes at random moments, each for longer than its lease. Returns the number of stops. */
-async function stopAtRandom(children: readonly ChildProcess[], ms: number): Promise<number> {
+async function stopAtRandom(children: readonly ChildProcess[], ms: number, random: () => number): Promise<number> {
   let stops = 0;
   for (const end = performance.now() + ms; performance.now() < end; stops++) {
-    const child = children[Math.floor(Math.random() * children.length)]!;
+    const child = children[Math.floor(random() * children.length)]!;
     signalTree(child, 'SIGSTOP');
-    await pause(200 + Math.random() * 150);
+    await pause(200 + random() * 150);
     signalTree(child, 'SIGCONT');
-    await pause(10 + Math.random() * 30);
+    await pause(10 + random() * 30);
   }
   return stops;
 }
@@ -56,6 +57,7 @@ async function stopBeforeWrite(children: readonly ChildProcess[]): Promise<void>
 
 /** F02: the fencing check prevents lost updates. The unfenced register proves that this test can detect them. */
 describe.each<Engine>(['postgres', 'mariadb'])('%s: random SIGSTOPs of processes with short leases', (engine) => {
+  const random = createSeededRandom(SEED);
   let fixture: SqlFixture;
 
   beforeAll(async () => {
@@ -84,7 +86,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: random SIGSTOPs of processes
     });
     await Promise.all(children.map((child) => once(child, 'message')));
     for (const child of children) child.send('begin');
-    expect(await stopAtRandom(children, SECONDS * 1_000)).toBeGreaterThan(SECONDS);
+    expect(await stopAtRandom(children, SECONDS * 1_000, random)).toBeGreaterThan(SECONDS);
     await stopBeforeWrite(children);
     for (const child of children) child.send('end');
     return await Promise.all(outputs);

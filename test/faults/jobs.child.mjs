@@ -5,6 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import pg from 'pg';
 import { currentTick, every, lockChannels, Locker, systemClock } from 'nestjs-locked/core';
 import { guard } from 'nestjs-locked/fencing';
+import { random } from '../support/processes/child-random.mjs';
 import { openBackend } from '../support/processes/open-backend.mjs';
 
 const [url, databaseUrl, ...numbers] = process.argv.slice(2);
@@ -43,7 +44,7 @@ async function transaction(work) {
 async function work(held) {
   const tick = currentTick();
   report(tick, 'started');
-  await pause(10 + 20 * Math.random());
+  await pause(10 + 20 * random());
   try {
     await transaction(async (execute) => {
       await guard(held, execute, { engine: 'postgres', tick });
@@ -60,7 +61,7 @@ async function work(held) {
 
 /** For comparison: the same job under the common "lock, run, delete" pattern, without a job record or fencing. */
 async function plainWork(tick) {
-  await pause(10 + 20 * Math.random());
+  await pause(10 + 20 * random());
   await pool.query(`INSERT INTO writes VALUES ('plain', $1)`, [tick]);
 }
 

@@ -5,7 +5,7 @@ import { SqlFixture } from '../support/fixtures/sql.fixture.js';
 import { Child } from '../support/processes/child.js';
 import { childPids, watchCpuWait } from '../support/timing/stall-monitor.js';
 import { createSeededRandom } from '../support/random.js';
-import { timeoutForRounds, rounds, SEED, firstInQuickRun } from '../support/rounds.js';
+import { timeoutForRounds, rounds, SEED, firstInQuickRun, withChildSeed } from '../support/rounds.js';
 import { CONTENDED_BACKENDS, type ContendedBackend } from '../support/fixtures/contended-backends.js';
 import { printNote } from '../support/print-note.js';
 
@@ -43,6 +43,7 @@ class Fleet {
   readonly takeoverDelaysMs: number[] = [];
   readonly #running = new Set<Instance>();
   readonly #random = createSeededRandom(SEED);
+  #startCount = 0;
   #lastTick = 0;
   #ticksUntilFault = this.#drawGap();
   #faultCount = 0;
@@ -57,7 +58,8 @@ class Fleet {
   }
 
   #add(clockOffsetMs: number): Instance {
-    const child: Instance = new Child(CHILD, [...this.args, String(clockOffsetMs)], { execArgv: ['--no-warnings'] });
+    const options = { execArgv: ['--no-warnings'], env: withChildSeed(++this.#startCount) };
+    const child: Instance = new Child(CHILD, [...this.args, String(clockOffsetMs)], options);
     this.#running.add(child);
     child.onMessage((message) => {
       if (message === 'ready') return;

@@ -113,6 +113,11 @@ function reportSeed(seed: number): void {
   (globalThis as { seedInUse?: number }).seedInUse = seed;
 }
 
+/** Returns the environment for a child process that imports child-random.mjs. Each `index` gives other numbers. */
+export function withChildSeed(index: number): NodeJS.ProcessEnv {
+  return { ...process.env, LOCKED_CHILD_SEED: String(SEED + index) };
+}
+
 /** Returns the fast-check parameters for a property. The quick run has a tenth of the cases. */
 export function propertyRuns(cases: number): { readonly numRuns: number; readonly seed: number } {
   return { numRuns: IS_FULL_RUN ? cases : Math.ceil(cases / 10), seed: SEED };

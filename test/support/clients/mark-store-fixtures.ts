@@ -4,6 +4,8 @@ import type { LockBackend } from '../../../lib/core/contract/backend.js';
 import type { MarkStore } from '../../../lib/core/contract/marks.js';
 import { memory } from '../../../lib/index.js';
 import { serveMarks } from '../processes/marks-server.js';
+import { createSeededRandom } from '../random.js';
+import { SEED } from '../rounds.js';
 import {
   DEDICATED_BACKEND_NAMES,
   DEDICATED_BACKENDS,
@@ -11,6 +13,7 @@ import {
 } from '../security/dedicated-backends.js';
 
 const MAX_LATENCY_MS = 5;
+const random = createSeededRandom(SEED);
 
 /** Two clients of one dedicated `MarkStore`, as two processes would have. */
 export interface MarkStoreFixture {
@@ -51,7 +54,7 @@ function getMarkStore({ name, marks }: LockBackend): MarkStore {
  * a database backend, `replace` reads the mark again to determine its result.
  */
 function withLatency(marks: MarkStore): MarkStore {
-  const delay = (): Promise<void> => sleep(MAX_LATENCY_MS * Math.random());
+  const delay = (): Promise<void> => sleep(MAX_LATENCY_MS * random());
   return {
     read: async (key) => {
       await delay();

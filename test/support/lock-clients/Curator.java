@@ -6,6 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Random;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
@@ -88,13 +89,14 @@ public class Curator {
     static int runWorkers(String request, Callable<Boolean> work) throws Exception {
         int workers = Integer.parseInt(numberField(request, "workers"));
         int times = Integer.parseInt(numberField(request, "times"));
+        Random random = new Random(Long.parseLong(System.getenv("LOCKED_CHILD_SEED")));
         List<Future<Integer>> results = new ArrayList<>();
         for (int worker = 0; worker < workers; worker++) {
             results.add(threads.submit(() -> {
                 int count = 0;
                 for (int i = 0; i < times; i++) {
                     if (work.call()) count++;
-                    Thread.sleep((long) (Math.random() * 5));
+                    Thread.sleep(random.nextInt(5));
                 }
                 return count;
             }));

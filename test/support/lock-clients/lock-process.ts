@@ -2,6 +2,7 @@ import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
+import { withChildSeed } from '../rounds.js';
 import { startTogether } from '../servers/start-together.js';
 import { CLIENT_PROGRAMS } from './client-programs.js';
 
@@ -68,12 +69,12 @@ export class LockProcess {
 
   /** Starts the processes concurrently, and resolves when all of them are ready. */
   static start(...settings: readonly ClientSettings[]): Promise<LockProcess[]> {
-    return startTogether(settings.map((entry) => LockProcess.#startOne(entry)));
+    return startTogether(settings.map((entry, index) => LockProcess.#startOne(entry, withChildSeed(index))));
   }
 
-  static async #startOne(settings: ClientSettings): Promise<LockProcess> {
+  static async #startOne(settings: ClientSettings, env: NodeJS.ProcessEnv): Promise<LockProcess> {
     const [program = '', ...args] = await CLIENT_PROGRAMS[settings.client]();
-    const child = spawn(program, [...args, JSON.stringify(settings)], { stdio: ['pipe', 'pipe', 'inherit'] });
+    const child = spawn(program, [...args, JSON.stringify(settings)], { env, stdio: ['pipe', 'pipe', 'inherit'] });
     const started = new LockProcess(child);
     await new Promise<void>((resolve, reject) => {
       started.#pendingCalls.set(-1, ({ error }) => {

@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
+import { random } from '../processes/child-random.mjs';
 import { clients } from './clients.mjs';
 
 const { client, ...settings } = JSON.parse(process.argv[2]);
@@ -32,7 +33,7 @@ const commands = {
         await pause(1);
         writeFileSync(file, `${content}${client}\n`);
         await release();
-        await pause(Math.random() * 5);
+        await pause(random() * 5);
       }
     });
   },
@@ -46,7 +47,7 @@ const commands = {
         await pause(2);
         if (readFileSync(file, 'utf8') !== before) torn++;
         await release();
-        await pause(Math.random() * 5);
+        await pause(random() * 5);
       }
     });
     return torn;

@@ -2,6 +2,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from '@jest/globals';
+import { withChildSeed } from '../rounds.js';
 import { runNode } from './run-node.js';
 
 /** The script of a process that increments the counter. */
@@ -52,7 +53,7 @@ export async function runCountersAndReaders(
     const scripts = [...children, ...readers];
     const args = [counter, String(seconds), String(scripts.length)];
     const results = await Promise.all(
-      scripts.map((child, i) => runNode([child, urls[i % urls.length] ?? '', ...args])),
+      scripts.map((child, i) => runNode([child, urls[i % urls.length] ?? '', ...args], { env: withChildSeed(i) })),
     );
     expect(results.map(({ code, output }) => (code === 0 ? '' : output))).toEqual(results.map(() => ''));
 

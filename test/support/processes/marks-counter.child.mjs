@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { loadBackend } from '../../../dist/compiled/backends/backend.loader.js';
 import { MarkLocks } from '../../../dist/compiled/nest/nestjs-locks/mark-locks.js';
+import { random } from './child-random.mjs';
 import { countInFile } from './count-in-file.mjs';
 
 const LEASE_MS = 10_000;
@@ -29,7 +30,7 @@ async function using(key, work) {
       if (!(await locks.release(key, owner))) throw new Error('The lock was lost.');
       return;
     }
-    await pause(MAX_PAUSE_MS * Math.random());
+    await pause(MAX_PAUSE_MS * random());
   }
 }
 

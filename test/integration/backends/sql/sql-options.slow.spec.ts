@@ -87,9 +87,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: configuration', (engine) => 
     );
     const withCreateTable = { url: fixture.server.adminUrl, table: 'other_locks', createTable: true };
     await Promise.all(
-      [1, 2, 3].map(() =>
-        withBackend(withCreateTable, (backend) => acquireOrFail(backend, { key: String(Math.random()) })),
-      ),
+      ['a', 'b', 'c'].map((key) => withBackend(withCreateTable, (backend) => acquireOrFail(backend, { key }))),
     );
     await withBackend({ url: fixture.server.adminUrl, table: 'other_locks' }, (backend) => backend.ping());
     // The CREATE privilege is not needed if the table exists.

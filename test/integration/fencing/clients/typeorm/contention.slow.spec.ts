@@ -10,7 +10,8 @@ import {
   readSold,
   createStock,
 } from '../../../../support/fencing/fencing.fixture.js';
-import { rounds } from '../../../../support/rounds.js';
+import { createSeededRandom } from '../../../../support/random.js';
+import { rounds, SEED } from '../../../../support/rounds.js';
 
 const silentLogger: Logger = {
   logQuery: () => undefined,
@@ -44,6 +45,7 @@ describe.each(['postgres', 'mariadb'] as const)('concurrent fenced transactions 
     async (outcome) => {
       // All runs share these. The timers of a thousand lockers would occupy half a core.
       const [paused, successor] = [createLocker(), createLocker()];
+      const random = createSeededRandom(SEED);
       const run = async (): Promise<void> => {
         const { id, key } = await createStock(dataSource);
         await using older = await paused.acquire(key);
@@ -60,7 +62,7 @@ describe.each(['postgres', 'mariadb'] as const)('concurrent fenced transactions 
           await guard(older, execute, { engine });
           await sell(id)(manager);
           second = fencedTransaction(dataSource, newer, { isolation: 'REPEATABLE READ' }, sell(id));
-          await sleep(5 * Math.random());
+          await sleep(5 * random());
           if (outcome === 'rolls back') throw new Error('deliberate rollback');
         });
         if (outcome === 'commits') await first;
