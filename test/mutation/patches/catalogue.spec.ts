@@ -1,7 +1,9 @@
 import { execFile } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { basename } from 'node:path';
 import { promisify } from 'node:util';
 import { splitPattern, readMutants } from '../../../scripts/support/mutants.mjs';
+import { findProject, listProjects } from '../../../scripts/support/projects.mjs';
 
 const run = promisify(execFile);
 
@@ -26,6 +28,13 @@ function readSpec(spec: string): string[] {
   return [readFileSync(spec, 'utf8'), ...(existsSync(folder) ? readFolder(folder) : [])];
 }
 
+/** Of `test:extras`, .ci/run has only the specs that it names. */
+function runsInCi(spec: string): boolean {
+  if (!listProjects('test:extras').includes(findProject(spec))) return true;
+  const [name = ''] = basename(spec).split('.');
+  return new RegExp(`--project ${findProject(spec)} .*\\b${name} `).test(readFileSync('.ci/run', 'utf8'));
+}
+
 describe('the catalogue of mutants', () => {
   it('has enough mutants, each with a unique ID', () => {
     expect(MUTANTS.length).toBeGreaterThanOrEqual(MIN_MUTANTS);
@@ -43,6 +52,10 @@ describe('the catalogue of mutants', () => {
       expect(splitPattern(pattern).filter((piece) => !isFound(piece))).toEqual([]);
     },
   );
+
+  it('names only specs that .ci/run runs', () => {
+    expect(MUTANTS.map(({ spec = '' }) => spec).filter((spec) => !runsInCi(spec))).toEqual([]);
+  });
 
   it.each([...BUGS, ...TUTORIALS])('%s has a mutant', (bug) => {
     expect(MUTANTS.map(({ id }) => id)).toContain(bug);
