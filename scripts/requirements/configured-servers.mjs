@@ -15,7 +15,7 @@ export const getUrlVariable = (name) => `LOCKED_${name.toUpperCase()}_URL`;
 export async function assertReachable(name, env) {
   const variable = getUrlVariable(name);
   const url = URL.parse(env[variable]);
-  if (!url?.hostname) throw new ScriptError(`${variable} must be a URL with a host. See CONTRIBUTING.md.`);
+  if (!url?.hostname) throw new ScriptError(`${variable} must be a URL with a host. See test/README.md.`);
   const host = url.hostname.replace(/^\[(.*)\]$/, '$1');
   const socket = connect({ host, port: Number(url.port) || DEFAULT_PORTS[name] });
   try {

@@ -24,7 +24,7 @@ describe('the packed tarball', () => {
   afterAll(() => packed.remove());
 
   it('contains only the library, its types, the manual and the top-level documents', () => {
-    const documents = ['CHANGELOG.md', 'LICENSE', 'README.md', 'SECURITY.md', 'package.json'];
+    const documents = ['CHANGELOG.md', 'CONTRIBUTING.md', 'LICENSE', 'README.md', 'SECURITY.md', 'package.json'];
     const allowed = /^dist\/(lib|commonjs)\/.*\.(json|js|d\.ts)$|^docs\/.*\.(md|json|png|svg)$/;
     expect(packed.files.filter((file) => !allowed.test(file))).toEqual(documents);
   });

@@ -7,7 +7,15 @@ const pageNames = [
   'README.md',
   ...(await readdir('docs', { recursive: true })).filter((name) => name.endsWith('.md')).map((name) => `docs/${name}`),
 ];
-const otherFiles = ['CONTRIBUTING.md', 'SECURITY.md', 'CHANGELOG.md', 'LICENSE', 'sample-app/README.md'];
+const otherFiles = [
+  'CONTRIBUTING.md',
+  'RELEASING.md',
+  'test/README.md',
+  'SECURITY.md',
+  'CHANGELOG.md',
+  'LICENSE',
+  'sample-app/README.md',
+];
 const texts = new Map(
   await Promise.all([...pageNames, ...otherFiles].map(async (name) => [name, await readFile(name, 'utf8')] as const)),
 );
@@ -79,7 +87,7 @@ it('docs/README.md, from which the sidebar is built, lists every page', () => {
 it('the pages for users have at most 46,300 words in total', () => {
   const pages = pageNames.filter((name) => name.startsWith('docs/') && !NOT_FOR_USERS.test(name));
   const total = pages.reduce((sum, page) => sum + countWords(texts.get(page) ?? ''), 0);
-  // If this fails, move a fact as "Where a fact belongs" in CONTRIBUTING.md says. Do not make sentences denser.
+  // If this fails, move a fact as "Where a fact belongs" in architecture.md says. Do not make sentences denser.
   expect(total).toBeLessThanOrEqual(46_300);
 });
 

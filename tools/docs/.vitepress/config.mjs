@@ -9,7 +9,7 @@ import { search } from './search.mjs';
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const { name, description, version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 const contents = readContents(root);
-const PUBLISHED = ['README.md', 'CHANGELOG.md', 'SECURITY.md', 'docs'];
+const PUBLISHED = ['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', 'docs'];
 const ICON = '<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 16 16"><text y="13" font-size="13">🔒</text></svg>';
 
 export default defineConfig({
