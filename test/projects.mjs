@@ -37,8 +37,7 @@ export const PROJECTS = {
   package: {
     command: 'test:slow',
     folders: ['test/package'],
-    needs: ['redis', 'postgres', 'twemproxy', 'node-24', 'tools/docs', 'tools/checks'],
-    fullRunNeeds: ['chromium'],
+    needs: ['redis', 'postgres', 'twemproxy', 'node-24', 'tools/checks'],
   },
   e2e: { command: 'test:slow', folders: ['test/e2e'], needs: ['redis', ...SQL], serial: 'in a full run' },
 
@@ -89,7 +88,7 @@ export const PROJECTS = {
   cassandra: { command: 'test:extras', needs: ['cassandra', ...BACKENDS, 'gcc', 'faketime'], serial: 'always' },
   extras: {
     command: 'test:extras',
-    needs: [...BACKENDS, 'valkey', 'redis-6.2', 'redis-8', 'chromium', 'tools/checks'],
+    needs: [...BACKENDS, 'valkey', 'redis-6.2', 'redis-8', 'pgbouncer', 'faketime', 'chromium', 'tools/checks', 'tools/docs'],
     serial: 'always',
   },
 };
