@@ -88,7 +88,18 @@ export const PROJECTS = {
   cassandra: { command: 'test:extras', needs: ['cassandra', ...BACKENDS, 'gcc', 'faketime'], serial: 'always' },
   extras: {
     command: 'test:extras',
-    needs: [...BACKENDS, 'valkey', 'redis-6.2', 'redis-8', 'pgbouncer', 'faketime', 'chromium', 'tools/checks', 'tools/docs'],
+    needs: [
+      ...BACKENDS,
+      ...FOREIGN_CLIENTS,
+      'valkey',
+      'redis-6.2',
+      'redis-8',
+      'pgbouncer',
+      'faketime',
+      'chromium',
+      'tools/checks',
+      'tools/docs',
+    ],
     serial: 'always',
   },
 };

@@ -1,5 +1,5 @@
 import { SALE_TEST_TIMEOUT_MS, SMALL_SALE_ARGS, useSale } from '../support/processes/sale.fixture.js';
-import { firstInQuickRun } from '../support/rounds.js';
+import { firstInQuickRun, IS_FULL_RUN } from '../support/rounds.js';
 import { startRedis } from '../support/servers/redis-server.js';
 import { startSqlServer } from '../support/servers/sql-server.js';
 
@@ -32,37 +32,41 @@ describe('flash sale', () => {
     SALE_TEST_TIMEOUT_MS,
   );
 
-  it(
-    'reports wrong credentials without printing them',
-    async () => {
-      const [redis, postgres] = await Promise.all([startRedis(), startSqlServer('postgres')]);
-      try {
-        for (const [option, url, expectedText] of [
-          ['--lock', redis.url, 'credentials'],
-          ['--lock', postgres.adminUrl, 'credentials'],
-          ['--database', postgres.adminUrl, 'Cannot open the database'],
-        ] as const) {
-          const wrongUrl = new URL(url);
-          wrongUrl.password = 'canary-secret';
-          const result = await sale(...SMALL_SALE_ARGS, option, wrongUrl.href);
-          expect(result).toMatchObject({ code: 2, stdout: '', stderr: expect.stringContaining(expectedText) });
-          expect(result.stderr).not.toContain('canary');
+  if (IS_FULL_RUN) {
+    it(
+      'reports wrong credentials without printing them',
+      async () => {
+        const [redis, postgres] = await Promise.all([startRedis(), startSqlServer('postgres')]);
+        try {
+          for (const [option, url, expectedText] of [
+            ['--lock', redis.url, 'credentials'],
+            ['--lock', postgres.adminUrl, 'credentials'],
+            ['--database', postgres.adminUrl, 'Cannot open the database'],
+          ] as const) {
+            const wrongUrl = new URL(url);
+            wrongUrl.password = 'canary-secret';
+            const result = await sale(...SMALL_SALE_ARGS, option, wrongUrl.href);
+            expect(result).toMatchObject({ code: 2, stdout: '', stderr: expect.stringContaining(expectedText) });
+            expect(result.stderr).not.toContain('canary');
+          }
+        } finally {
+          await Promise.all([redis.stop(), postgres.stop()]);
         }
-      } finally {
-        await Promise.all([redis.stop(), postgres.stop()]);
-      }
-    },
-    SALE_TEST_TIMEOUT_MS,
-  );
+      },
+      SALE_TEST_TIMEOUT_MS,
+    );
+  }
 
-  it(
-    'exits with code 1 if the only run oversells without the lock',
-    async () => {
-      const { code, stdout } = await sale('--buyers', '100', '--stock', '10', '--workers', '1', '--once', 'unlocked');
+  if (IS_FULL_RUN) {
+    it(
+      'exits with code 1 if the only run oversells without the lock',
+      async () => {
+        const { code, stdout } = await sale('--buyers', '100', '--stock', '10', '--workers', '1', '--once', 'unlocked');
 
-      expect(stdout).toMatch(/Without the lock: [\d,]+ items oversold/);
-      expect(code).toBe(1);
-    },
-    SALE_TEST_TIMEOUT_MS,
-  );
+        expect(stdout).toMatch(/Without the lock: [\d,]+ items oversold/);
+        expect(code).toBe(1);
+      },
+      SALE_TEST_TIMEOUT_MS,
+    );
+  }
 });

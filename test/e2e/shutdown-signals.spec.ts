@@ -1,9 +1,10 @@
 import { runNode } from '../support/processes/run-node.js';
+import { firstInQuickRun } from '../support/rounds.js';
 
 const env = { ...process.env, DATABASE_URL: 'sqlite::memory:', LOCK_URL: 'memory:', PORT: '0' };
 
 // The gateway represents all HTTP processes, which share serve().
-it.each(['flash-sale/worker', 'flash-sale/gateway', 'transfer/accounts', 'jobs/reports'])(
+it.each(firstInQuickRun(['flash-sale/worker', 'flash-sale/gateway', 'transfer/accounts', 'jobs/reports']))(
   'the %s process handles only SIGINT and SIGTERM, so that a crash does not look like a shutdown',
   async (role) => {
     const result = await runNode(['test/e2e/shutdown-signals.child.mjs', role], { env });

@@ -8,7 +8,7 @@ import { text as readText } from 'node:stream/consumers';
 import request from 'supertest';
 import { MAX_WAITING } from '../../sample-app/src/gateway/waiting-room.js';
 import { runNode } from '../support/processes/run-node.js';
-import { firstInQuickRun } from '../support/rounds.js';
+import { firstInQuickRun, IS_FULL_RUN, oneInQuickRun } from '../support/rounds.js';
 import { startRedis } from '../support/servers/redis-server.js';
 import { startSqlServer } from '../support/servers/sql-server.js';
 
@@ -108,31 +108,35 @@ describe('npm run start:shop', () => {
     TIMEOUT_MS,
   );
 
-  it(
-    'refuses an order that finds the waiting room full',
-    async () => {
-      const { url } = await startShop(await startStorage('sqlite', 'default'));
-      const emptyOrder = (connection: string) =>
-        `POST /orders HTTP/1.1\r\nHost: shop\r\nConnection: ${connection}\r\n\r\n`;
-      // The shop reads these pipelined requests in one turn, so all of them arrive before the first is admitted.
-      const buyer = connect(Number(new URL(url).port), '127.0.0.1');
-      buyer.write(emptyOrder('keep-alive').repeat(MAX_WAITING) + emptyOrder('close'));
+  if (IS_FULL_RUN) {
+    it(
+      'refuses an order that finds the waiting room full',
+      async () => {
+        const { url } = await startShop(await startStorage('sqlite', 'default'));
+        const emptyOrder = (connection: string) =>
+          `POST /orders HTTP/1.1\r\nHost: shop\r\nConnection: ${connection}\r\n\r\n`;
+        // The shop reads these pipelined requests in one turn, so all of them arrive before the first is admitted.
+        const buyer = connect(Number(new URL(url).port), '127.0.0.1');
+        buyer.write(emptyOrder('keep-alive').repeat(MAX_WAITING) + emptyOrder('close'));
 
-      const statuses = (await readText(buyer)).match(/(?<=HTTP\/1\.1 )\d+/g);
-      expect(statuses).toEqual([...Array<string>(MAX_WAITING).fill('400'), '503']);
-    },
-    TIMEOUT_MS,
-  );
+        const statuses = (await readText(buyer)).match(/(?<=HTTP\/1\.1 )\d+/g);
+        expect(statuses).toEqual([...Array<string>(MAX_WAITING).fill('400'), '503']);
+      },
+      TIMEOUT_MS,
+    );
+  }
 
-  it.each([
-    [{ PORT: 'http' }, 'PORT must be'],
-    [{ PORT: '65536' }, 'PORT must be'],
-    [{ NODE_ENV: 'production' }, 'DATABASE_URL must be set'],
-    [{ DATABASE_URL: 'sqlite::memory:' }, 'DATABASE_URL must be'],
-    [{ DATABASE_URL: 'mysql://user:secret@127.0.0.1:port/shop' }, 'DATABASE_URL must be'],
-    [{ LOCK_URL: 'nosql://user:secret@127.0.0.1' }, 'nosql'],
-    [{ LOCK_URL: 'sqlite:./shop.db' }, 'different SQLite files'],
-  ])(
+  it.each(
+    oneInQuickRun(4, [
+      [{ PORT: 'http' }, 'PORT must be'],
+      [{ PORT: '65536' }, 'PORT must be'],
+      [{ NODE_ENV: 'production' }, 'DATABASE_URL must be set'],
+      [{ DATABASE_URL: 'sqlite::memory:' }, 'DATABASE_URL must be'],
+      [{ DATABASE_URL: 'mysql://user:secret@127.0.0.1:port/shop' }, 'DATABASE_URL must be'],
+      [{ LOCK_URL: 'nosql://user:secret@127.0.0.1' }, 'nosql'],
+      [{ LOCK_URL: 'sqlite:./shop.db' }, 'different SQLite files'],
+    ]),
+  )(
     'refuses to start with %j, and prints no password',
     async (env, message) => {
       const { code, output } = await runNode([MAIN], { cwd: folder, env: { ...ENV, ...env } });

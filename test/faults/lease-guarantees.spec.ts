@@ -7,6 +7,7 @@ import { ensureConnected } from '../support/clients/ensure-connected.js';
 import { gate } from '../support/core/fixture.js';
 import { CONTENDED_BACKENDS } from '../support/fixtures/contended-backends.js';
 import { QuorumFixture } from '../support/fixtures/quorum.fixture.js';
+import { halfInQuickRun } from '../support/rounds.js';
 import { blockEventLoop } from '../support/timing/block-event-loop.js';
 
 /** Long enough for the SQL queue. ZooKeeper gets a session of the same length. */
@@ -62,7 +63,7 @@ function withLostRenewalReplies(backend: LockBackend, onGrant: (deadline: number
   };
 }
 
-describe.each(['memory', 'sqlite', 'redis', 'quorum', 'postgres', 'mariadb', 'zookeeper'] as const)(
+describe.each(halfInQuickRun(0, ['memory', 'sqlite', 'redis', 'quorum', 'postgres', 'mariadb', 'zookeeper'] as const))(
   '%s: lease guarantees',
   (name) => {
     let fixture: Fixture;

@@ -11,6 +11,7 @@ import { DataSource } from 'typeorm';
 import { RedisFixture } from '../support/fixtures/redis.fixture.js';
 import { SqlFixture } from '../support/fixtures/sql.fixture.js';
 import { boot } from '../support/nest/application.js';
+import { firstInQuickRun } from '../support/rounds.js';
 import { DATABASE, LOCKER } from '../support/servers/sql-accounts.js';
 import { pollUntil } from '../support/timing/poll-until.js';
 
@@ -147,18 +148,20 @@ describe('postgres counts as unavailable while its password function throws', ()
   type Connection = { host: string; port: number; database: string; password: () => Promise<string> };
   const { username } = LOCKER;
 
-  it.each([
-    ['a pg pool', (options: Connection) => postgres({ pool: new pg.Pool({ ...options, user: username }) })],
-    [
-      'a TypeORM data source',
-      (options: Connection) => typeorm({ dataSource: new DataSource({ ...options, type: 'postgres', username }) }),
-    ],
-    [
-      'the `extra` option of a TypeORM data source',
-      ({ password, ...options }: Connection) =>
-        typeorm({ dataSource: new DataSource({ ...options, type: 'postgres', username, extra: { password } }) }),
-    ],
-  ])(
+  it.each(
+    firstInQuickRun([
+      ['a pg pool', (options: Connection) => postgres({ pool: new pg.Pool({ ...options, user: username }) })],
+      [
+        'a TypeORM data source',
+        (options: Connection) => typeorm({ dataSource: new DataSource({ ...options, type: 'postgres', username }) }),
+      ],
+      [
+        'the `extra` option of a TypeORM data source',
+        ({ password, ...options }: Connection) =>
+          typeorm({ dataSource: new DataSource({ ...options, type: 'postgres', username, extra: { password } }) }),
+      ],
+    ]),
+  )(
     'with %s, and leaves no connection open',
     async (_, createBackend) => {
       const proxy = await fixture.proxy();

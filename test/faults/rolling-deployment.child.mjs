@@ -1,4 +1,4 @@
-// Child process of rolling-deployment.spec.ts: a replica with the default options, and a job that ignores its signal.
+// Child process of rolling-deployment.extras.spec.ts: a replica with the default options, and a job that ignores its signal.
 // Usage: node rolling-deployment.child.mjs <backend URL> <cron expression>
 import 'reflect-metadata';
 import { once } from 'node:events';

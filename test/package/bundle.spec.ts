@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { runNode } from '../support/processes/run-node.js';
+import { IS_FULL_RUN } from '../support/rounds.js';
 
 const PROGRAMS = 'test/package/bundle';
 const HIDE_PACKAGES = pathToFileURL(resolve('test/support/processes/hide-packages.mjs')).href;
@@ -62,34 +63,36 @@ describe('the bundled package', () => {
   });
 });
 
-describe("a build without Rolldown's native binary", () => {
-  let folder: string;
-  let result: Awaited<ReturnType<typeof runNode>>;
+if (IS_FULL_RUN) {
+  describe("a build without Rolldown's native binary", () => {
+    let folder: string;
+    let result: Awaited<ReturnType<typeof runNode>>;
 
-  async function build(requiresBundle: boolean): ReturnType<typeof runNode> {
-    const bindings = (await readdir('node_modules/@rolldown')).filter((name) => name.startsWith('binding-'));
-    const HIDDEN = bindings.map((name) => `@rolldown/${name}`).join(' ');
-    const env = { ...process.env, HIDDEN, LOCKED_REQUIRE_BUNDLE: requiresBundle ? '1' : '' };
-    return await runNode(['--import', HIDE_PACKAGES, 'scripts/build.mjs'], { cwd: folder, env });
-  }
+    async function build(requiresBundle: boolean): ReturnType<typeof runNode> {
+      const bindings = (await readdir('node_modules/@rolldown')).filter((name) => name.startsWith('binding-'));
+      const HIDDEN = bindings.map((name) => `@rolldown/${name}`).join(' ');
+      const env = { ...process.env, HIDDEN, LOCKED_REQUIRE_BUNDLE: requiresBundle ? '1' : '' };
+      return await runNode(['--import', HIDE_PACKAGES, 'scripts/build.mjs'], { cwd: folder, env });
+    }
 
-  beforeAll(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-unbundled-'));
-    for (const path of BUILD_INPUTS) await cp(path, join(folder, path), { recursive: true });
-    await symlink(resolve('node_modules'), join(folder, 'node_modules'));
-    result = await build(false);
-  }, 180_000);
+    beforeAll(async () => {
+      folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-unbundled-'));
+      for (const path of BUILD_INPUTS) await cp(path, join(folder, path), { recursive: true });
+      await symlink(resolve('node_modules'), join(folder, 'node_modules'));
+      result = await build(false);
+    }, 180_000);
 
-  afterAll(() => rm(folder, { recursive: true, force: true }));
+    afterAll(() => rm(folder, { recursive: true, force: true }));
 
-  it('says that the package is not bundled', async () => {
-    expect(result).toEqual({ code: 0, output: expect.stringContaining('nestjs-locked is not bundled') });
-    expect(await readdir(join(folder, 'dist/lib'))).not.toContain('chunks');
+    it('says that the package is not bundled', async () => {
+      expect(result).toEqual({ code: 0, output: expect.stringContaining('nestjs-locked is not bundled') });
+      expect(await readdir(join(folder, 'dist/lib'))).not.toContain('chunks');
+    });
+
+    it('fails if LOCKED_REQUIRE_BUNDLE is set, even if it is up to date', async () => {
+      expect(await build(true)).toEqual({ code: 1, output: expect.stringContaining('npm ci --include=optional') });
+    });
+
+    describeBuiltPackage(() => folder);
   });
-
-  it('fails if LOCKED_REQUIRE_BUNDLE is set, even if it is up to date', async () => {
-    expect(await build(true)).toEqual({ code: 1, output: expect.stringContaining('npm ci --include=optional') });
-  });
-
-  describeBuiltPackage(() => folder);
-});
+}

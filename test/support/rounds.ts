@@ -8,6 +8,8 @@ import type { SuiteRunner } from '../../lib/testing/conformance/describe-lock-ba
 const ROUNDS = {
   /** Heartbeats of a claim that race its release. */
   claimHeartbeats: [10, 200],
+  /** Processes that request one claim at the same time. */
+  claimProcesses: [3, 20],
   /** Holders that are killed, per backend. */
   killedHolders: [3, 100],
   /** Leadership terms. Must be a multiple of 4. */

@@ -3,10 +3,11 @@ import { loadBackend } from '../../../lib/backends/backend.loader.js';
 import type { ClaimResult } from '../../../lib/core/recipes/claims/claim.js';
 import { runCli } from '../../support/cli/cli-process.js';
 import type { Child } from '../../support/processes/child.js';
+import { rounds } from '../../support/rounds.js';
 import { Children } from './children.js';
 import { describeClaimRules } from './claim-rules.js';
 
-const PROCESSES = 20;
+const PROCESSES = rounds('claimProcesses');
 
 /** The rules for claims, and those that need other processes. */
 export function describeClaimsOnServer(start: () => Promise<{ readonly url: string; stop(): Promise<void> }>): void {
@@ -25,7 +26,7 @@ export function describeClaimsOnServer(start: () => Promise<{ readonly url: stri
     describeClaimRules(() => loadBackend(server.url));
   });
 
-  it('gives a claim to exactly one of twenty processes, and `inspect` shows it after they have exited', async () => {
+  it('gives a claim to exactly one of several processes, and `inspect` shows it after they have exited', async () => {
     const children: Child[] = [];
     // One at a time, because twenty processes that start together can exceed their connection timeouts.
     while (children.length < PROCESSES) {

@@ -1,6 +1,7 @@
 import { findAndFreeHungLock } from '../../support/cli/free-hung-lock.js';
 import { createLockTables } from '../../support/fixtures/sql.fixture.js';
 import { LockFile } from '../../support/fixtures/sqlite-lock-file.js';
+import { firstInQuickRun } from '../../support/rounds.js';
 import { startRedis } from '../../support/servers/redis-server.js';
 import { SqlServer } from '../../support/servers/sql-server.js';
 import type { Server } from '../../support/servers/start-server.js';
@@ -33,7 +34,7 @@ const SERVERS: Record<string, () => Promise<Server>> = {
 
 afterAll(() => stopAll(started));
 
-it.concurrent.each(Object.keys(SERVERS))(
+it.concurrent.each(firstInQuickRun(Object.keys(SERVERS)))(
   'names the process and method that hang on %s with one command, and frees the key with another',
   async (name) => {
     const { url } = await SERVERS[name]!();

@@ -9,6 +9,7 @@ import { allowWarnings } from '../../support/allow-warnings.js';
 import { listClients, useBank } from '../../support/fencing/bank.fixture.js';
 import { acquireOlderAndNewer, createLocker } from '../../support/fencing/leases.fixture.js';
 import { type OpenClient, openClient } from '../../support/fencing/open-client.mjs';
+import { halfInQuickRun } from '../../support/rounds.js';
 
 // Knex and Sequelize print a message when they lose a connection.
 allowWarnings(/^Connection Error: /, /^Rolling back transaction .* failed/);
@@ -48,7 +49,7 @@ async function queueCall(client: OpenClient, events: EventEmitter): Promise<stri
   return await fencedTransaction(client.transactions, lease, () => client.write(2, 0)).then(() => 'committed', String);
 }
 
-describe.each(listClients('postgres'))('with %s', (name) => {
+describe.each(halfInQuickRun(0, listClients('postgres')))('with %s', (name) => {
   const getClient = useClient(name);
 
   it('the next call gets a working connection after a paused method has thrown', async () => {

@@ -68,7 +68,7 @@ export const SEPARATE_SPECS: readonly SeparateSpecs[] = [
     specs: {
       memory: 'test/unit/core/waiting.spec.ts',
       redis: 'test/faults/redis/redis-dead-waiters.timing.spec.ts',
-      zookeeper: 'test/faults/zookeeper/zookeeper-crowd.spec.ts',
+      zookeeper: 'test/faults/zookeeper/zookeeper-crowd.extras.spec.ts',
     },
   },
   {

@@ -7,7 +7,7 @@
  *   data are in PostgreSQL.
  * - The unsafe shapes are those that the manual warns about. They must lose a write, which shows that this spec can fail.
  *
- * Methods with `batch` are in `batches/`.
+ * A quick run gives each program half of the ways. Methods with `batch` are in `batches/`.
  *
  * To add a shape, add a method with `@Shape()` in `programs/`. To add a database client, implement `DatabaseClient`, and
  * list it in `SUITES`.
@@ -16,6 +16,7 @@ import { lockTableDdl, markTableDdl } from 'nestjs-locked/postgres';
 import { fenceTableDdl } from 'nestjs-locked/fencing';
 import pg from 'pg';
 import { allowWarnings } from '../../support/allow-warnings.js';
+import { halfInQuickRun } from '../../support/rounds.js';
 import { type SqlServer, startPostgres } from '../../support/servers/sql-server.js';
 import { Application } from './application.js';
 import { type DatabaseClient, LISTS_DDL } from './clients/database-client.js';
@@ -79,7 +80,8 @@ describe.each(SUITES)('with %s', (_, client, programs) => {
 
     afterAll(() => holder?.close());
 
-    const losses = (Object.keys(LOSSES) as LossName[]).filter((loss) => !program.immuneTo?.[loss]);
+    const applicable = (Object.keys(LOSSES) as LossName[]).filter((loss) => !program.immuneTo?.[loss]);
+    const losses = halfInQuickRun(programs.indexOf(program) % 2 === 0 ? 0 : 1, applicable);
     const { losesWriteAt } = program;
 
     if (losesWriteAt === undefined) {

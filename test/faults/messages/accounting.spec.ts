@@ -8,7 +8,7 @@ import { type ConsumerConfig, orders, TEST_TIMEOUT_MS, useFleet } from './fleet.
 import { type Sender, type TransportCase, TRANSPORTS, WINDOW } from './transports.js';
 
 type Name = keyof typeof TRANSPORTS;
-const QUICK: Name[] = ['TCP', 'RabbitMQ quorum, limit 1', 'BullMQ'];
+const QUICK: Name[] = ['RabbitMQ quorum, limit 1', 'BullMQ'];
 
 function isTested(name: Name): boolean {
   if (name === 'Kafka') return isSelected('kafka');

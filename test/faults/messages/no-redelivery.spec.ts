@@ -7,6 +7,7 @@ import { firstValueFrom, lastValueFrom } from 'rxjs';
 import { type Broker, startMosquitto, startNats } from '../../support/brokers/broker.js';
 import { freePorts } from '../../support/free-ports.js';
 import { isNestJs10StartupLine } from '../../support/nestjs-version.js';
+import { firstInQuickRun, halfInQuickRun, IS_FULL_RUN } from '../../support/rounds.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import {
   allProcessed,
@@ -71,24 +72,29 @@ const logLines = (): string[] =>
     .filter((text) => !isNestJs10StartupLine(text));
 
 describe('events that cannot be redelivered', () => {
-  it.each(['@Locked', '@UseLock'] as const)('processes 5,000 NATS events for one key: %s', async (decorator) => {
-    const { fleet } = current;
-    await start({ decorator });
-    await fleet.locks.using('order:busy', async () => {
-      await send(busy(5_000));
-      await fleet.waitFor('received', 5_000);
-    });
-    await fleet.waitFor('processed', 5_000);
-    expect(fleet.outcome()).toEqual(allProcessed(5_000));
-    expect(logLines()).toEqual([]);
-  });
+  it.each(firstInQuickRun(['@Locked', '@UseLock'] as const))(
+    'processes 5,000 NATS events for one key: %s',
+    async (decorator) => {
+      const { fleet } = current;
+      await start({ decorator });
+      await fleet.locks.using('order:busy', async () => {
+        await send(busy(5_000));
+        await fleet.waitFor('received', 5_000);
+      });
+      await fleet.waitFor('processed', 5_000);
+      expect(fleet.outcome()).toEqual(allProcessed(5_000));
+      expect(logLines()).toEqual([]);
+    },
+  );
 
-  it('processes 200 NATS events of 100 ms for one key, which takes longer than the default wait', async () => {
-    await start();
-    await send(busy(200, 100));
-    await current.fleet.waitFor('processed', 200);
-    expect(current.fleet.outcome()).toEqual(allProcessed(200));
-  });
+  if (IS_FULL_RUN) {
+    it('processes 200 NATS events of 100 ms for one key, which takes longer than the default wait', async () => {
+      await start();
+      await send(busy(200, 100));
+      await current.fleet.waitFor('processed', 200);
+      expect(current.fleet.outcome()).toEqual(allProcessed(200));
+    });
+  }
 
   it('processes the NATS events that arrive during a backend outage', async () => {
     const { fleet } = current;
@@ -99,26 +105,31 @@ describe('events that cannot be redelivered', () => {
     expect(logLines()).toContainEqual(expect.stringMatching(/^Orders.handle: \d+ messages? delayed.*LOCK_BACKEND/));
   });
 
-  it.each(['MQTT', 'REDIS', 'TCP'] as const)('keeps the order of %s events across an outage', async (transport) => {
-    const { fleet } = current;
-    const messages = busy(20);
-    await start({}, 1, transport);
-    await fleet.outage(0, async () => {
-      await send(messages.slice(0, 10));
-      await fleet.waitFor('refused', 1);
-      await send(messages.slice(10));
-    });
-    await fleet.waitFor('processed', 20);
-    expect(fleet.get('processed').map(({ id }) => id)).toEqual(messages.map(({ id }) => id));
-  });
+  it.each(firstInQuickRun(['MQTT', 'REDIS', 'TCP'] as const))(
+    'keeps the order of %s events across an outage',
+    async (transport) => {
+      const { fleet } = current;
+      const messages = busy(20);
+      await start({}, 1, transport);
+      await fleet.outage(0, async () => {
+        await send(messages.slice(0, 10));
+        await fleet.waitFor('refused', 1);
+        await send(messages.slice(10));
+      });
+      await fleet.waitFor('processed', 20);
+      expect(fleet.get('processed').map(({ id }) => id)).toEqual(messages.map(({ id }) => id));
+    },
+  );
 
-  it.each([
-    ['the wait of the decorator', { lock: { wait: '200ms' } }, 30, 'LOCK_TIMEOUT'],
-    ['the wait of the module', { module: { wait: '200ms' } }, 30, 'LOCK_TIMEOUT'],
-    ['wait: 0', { lock: { wait: 0 } }, 30, 'LOCK_BUSY'],
-    ['quota.waitingPerKey', { module: { quota: { waitingPerKey: 10 } } }, 20, 'LOCK_QUOTA'],
-    ['quota.waiting', { module: { quota: { waiting: 5 } } }, 25, 'LOCK_QUOTA'],
-  ])('applies %s, and counts the dropped events in the log', async (_name, config, dropped, code) => {
+  it.each(
+    halfInQuickRun(1, [
+      ['the wait of the decorator', { lock: { wait: '200ms' } }, 30, 'LOCK_TIMEOUT'],
+      ['the wait of the module', { module: { wait: '200ms' } }, 30, 'LOCK_TIMEOUT'],
+      ['wait: 0', { lock: { wait: 0 } }, 30, 'LOCK_BUSY'],
+      ['quota.waitingPerKey', { module: { quota: { waitingPerKey: 10 } } }, 20, 'LOCK_QUOTA'],
+      ['quota.waiting', { module: { quota: { waiting: 5 } } }, 25, 'LOCK_QUOTA'],
+    ]),
+  )('applies %s, and counts the dropped events in the log', async (_name, config, dropped, code) => {
     const { fleet } = current;
     await start(config, 1);
     const startedAt = performance.now();

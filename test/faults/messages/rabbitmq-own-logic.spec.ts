@@ -2,6 +2,7 @@ import { jest } from '@jest/globals';
 import { IS_NESTJS_10 } from '../../support/nestjs-version.js';
 import { Project } from '../../support/package/project.js';
 import { getTarballPath } from '../../support/package/releases.js';
+import { firstInQuickRun, halfInQuickRun, oneInQuickRun } from '../../support/rounds.js';
 import { allProcessed, CONSUMER_SCRIPT, orders, TEST_TIMEOUT_MS } from './fleet.js';
 import { useRabbitMq } from './rabbitmq.fixture.js';
 
@@ -28,20 +29,22 @@ async function expectOpenChannel(): Promise<void> {
   await fleet.waitFor('processed', processed + 5);
 }
 
-describe.each(['3d77914', 'present'])(
+describe.each(oneInQuickRun(1, ['3d77914', 'present']))(
   'an application that settles refused messages itself, on version %s',
   (version) => {
     const start = (ownLogic: string) =>
       current.fleet.start(consumer({ lock, ownLogic }), 1, version === 'present' ? '.' : released.folder);
 
-    it.each([
-      'nack in onBusy',
-      'delayed nack in onBusy',
-      'nack in a filter',
-      'nack in an interceptor',
-      'nack at the end of a slow filter',
-      'nack after a skip',
-    ])('dead-letters each message once: %s', async (ownLogic) => {
+    it.each(
+      halfInQuickRun(0, [
+        'nack in onBusy',
+        'delayed nack in onBusy',
+        'nack in a filter',
+        'nack in an interceptor',
+        'nack at the end of a slow filter',
+        'nack after a skip',
+      ]),
+    )('dead-letters each message once: %s', async (ownLogic) => {
       await start(ownLogic);
       await current.fleet.locks.acquire('order:busy');
       await send(busy);
@@ -126,7 +129,7 @@ describe('a message is never settled twice', () => {
     expect(fleet.get('received')).toHaveLength(8);
   });
 
-  it.each(['ack in a guard', 'ack during the wait'])(
+  it.each(firstInQuickRun(['ack in a guard', 'ack during the wait']))(
     'waits through an outage with an acked message: %s',
     async (ownLogic) => {
       const { fleet } = current;

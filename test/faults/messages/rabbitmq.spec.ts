@@ -11,7 +11,7 @@ import {
   NO_SERVER_LIST,
 } from '../../support/nestjs-version.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
-import { IS_FULL_RUN } from '../../support/rounds.js';
+import { firstInQuickRun, IS_FULL_RUN, oneInQuickRun } from '../../support/rounds.js';
 import { allProcessed, type ConsumerConfig, orders, TEST_TIMEOUT_MS } from './fleet.js';
 import { useRabbitMq } from './rabbitmq.fixture.js';
 
@@ -78,7 +78,7 @@ describe('RabbitMQ with manual ack', () => {
     nackOnInternalError: { options: { nackOnInternalError: true } },
   };
 
-  it.each(Object.keys(VARIANTS))(
+  it.each(firstInQuickRun(Object.keys(VARIANTS)))(
     'redelivers the messages of a busy key that fill the prefetch window: %s',
     async (name) => {
       const { fleet } = current;
@@ -92,14 +92,17 @@ describe('RabbitMQ with manual ack', () => {
     },
   );
 
-  it.each(Object.keys(VARIANTS))('redelivers the messages that a backend outage refused: %s', async (name) => {
-    const { fleet } = current;
-    await fleet.start(consumer({ ...VARIANTS[name], lock: { wait: '1s' } }));
-    await fleet.outage(4_000, () => send(free(120)));
-    await fleet.waitFor('processed', 120);
-    expect(await finish()).toEqual({ ...allProcessed(120), ...EMPTY });
-    expect(fleet.get('refused')).toContainEqual({ code: 'LOCK_BACKEND' });
-  });
+  it.each(oneInQuickRun(2, Object.keys(VARIANTS)))(
+    'redelivers the messages that a backend outage refused: %s',
+    async (name) => {
+      const { fleet } = current;
+      await fleet.start(consumer({ ...VARIANTS[name], lock: { wait: '1s' } }));
+      await fleet.outage(4_000, () => send(free(120)));
+      await fleet.waitFor('processed', 120);
+      expect(await finish()).toEqual({ ...allProcessed(120), ...EMPTY });
+      expect(fleet.get('refused')).toContainEqual({ code: 'LOCK_BACKEND' });
+    },
+  );
 
   it("acks the messages that onBusy: 'skip' skips", async () => {
     const { fleet } = current;
@@ -114,7 +117,7 @@ describe('RabbitMQ with manual ack', () => {
     expect(fleet.get('received')).toHaveLength(121);
   });
 
-  it.each(['@Locked', '@UseLock'] as const)(
+  it.each(oneInQuickRun(1, ['@Locked', '@UseLock'] as const))(
     'redelivers a message that a timeout() interceptor has abandoned: %s',
     async (decorator) => {
       const { fleet } = current;
@@ -128,7 +131,7 @@ describe('RabbitMQ with manual ack', () => {
     },
   );
 
-  it.each(['@Locked', '@UseLock'] as const)(
+  it.each(firstInQuickRun(['@Locked', '@UseLock'] as const))(
     'dead-letters a message with an invalid key once: %s',
     async (decorator) => {
       const { fleet } = current;
@@ -235,17 +238,19 @@ describe('RabbitMQ with manual ack', () => {
     });
   }
 
-  it('warns when a quorum queue has counted 10 deliveries of a message', async () => {
-    const { fleet } = current;
-    const isWarning = ({ text }: { text: string }) => text.includes('returned to RabbitMQ 10 times or more');
-    await fleet.start(consumer({ options: await rabbit.useQuorumQueue(20), lock: { wait: 0 } }), 1);
-    await fleet.locks.using('order:busy', async () => {
-      await send(busy(1));
-      await fleet.waitUntil('a warning', () => fleet.get('log').some(isWarning) || fleet.get('received').length > 15);
+  if (IS_FULL_RUN) {
+    it('warns when a quorum queue has counted 10 deliveries of a message', async () => {
+      const { fleet } = current;
+      const isWarning = ({ text }: { text: string }) => text.includes('returned to RabbitMQ 10 times or more');
+      await fleet.start(consumer({ options: await rabbit.useQuorumQueue(20), lock: { wait: 0 } }), 1);
+      await fleet.locks.using('order:busy', async () => {
+        await send(busy(1));
+        await fleet.waitUntil('a warning', () => fleet.get('log').some(isWarning) || fleet.get('received').length > 15);
+      });
+      expect(fleet.get('log').filter(isWarning)).toHaveLength(1);
+      expect(fleet.get('received').length).toBeGreaterThan(10);
     });
-    expect(fleet.get('log').filter(isWarning)).toHaveLength(1);
-    expect(fleet.get('received').length).toBeGreaterThan(10);
-  });
+  }
 
   it('replies to a request with the lock error, and acks it', async () => {
     const { fleet } = current;
@@ -266,19 +271,21 @@ describe('RabbitMQ with manual ack', () => {
 describe('RabbitMQ with auto-ack', () => {
   const options = { noAck: true, prefetchCount: 0 };
 
-  it('processes 5,000 events for one key', async () => {
-    const { fleet } = current;
-    await fleet.start(consumer({ options }));
-    await fleet.locks.using('order:busy', async () => {
-      await send(busy(5_000));
-      await fleet.waitFor('received', 5_000);
+  if (IS_FULL_RUN) {
+    it('processes 5,000 events for one key', async () => {
+      const { fleet } = current;
+      await fleet.start(consumer({ options }));
+      await fleet.locks.using('order:busy', async () => {
+        await send(busy(5_000));
+        await fleet.waitFor('received', 5_000);
+      });
+      await fleet.waitFor('processed', 5_000);
+      expect(await finish()).toEqual({ ...allProcessed(5_000), ...EMPTY });
+      expect(fleet.get('log').filter(({ text }) => !isNestJs10StartupLine(text))).toEqual([]);
     });
-    await fleet.waitFor('processed', 5_000);
-    expect(await finish()).toEqual({ ...allProcessed(5_000), ...EMPTY });
-    expect(fleet.get('log').filter(({ text }) => !isNestJs10StartupLine(text))).toEqual([]);
-  });
+  }
 
-  it.each([true, false])(
+  it.each(firstInQuickRun([true, false]))(
     'processes 40 waiting events after SIGTERM, with gracefulShutdown: %s',
     async (gracefulShutdown) => {
       const { fleet } = current;

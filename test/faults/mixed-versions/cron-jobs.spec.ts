@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { Project } from '../../support/package/project.js';
 import { getTarballPath } from '../../support/package/releases.js';
 import { CommandChild } from '../../support/processes/command-child.js';
+import { oneInQuickRun } from '../../support/rounds.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
 
 const SCRIPT = 'test/faults/mixed-versions/cron/app.child.mjs';
@@ -70,12 +71,14 @@ describe.each([
   ['Australia/Sydney', '2026-10-03T16:00Z', SKIPPED_HOUR],
   ['Australia/Sydney', '2026-04-04T16:00Z', REPEATED_HOUR],
 ])('released and present processes in %s on %s', (timeZone, time, expected) => {
-  it.each([
-    ['a released process', 0],
-    ['a present process', 1],
-    ['the two versions in turn', 'alternating'],
-    ['all processes concurrently', 'concurrent'],
-  ] as const)(
+  it.each(
+    oneInQuickRun(2, [
+      ['a released process', 0],
+      ['a present process', 1],
+      ['the two versions in turn', 'alternating'],
+      ['all processes concurrently', 'concurrent'],
+    ] as const),
+  )(
     'run each tick once if the first timers to fire are those of %s',
     async (_name, order) => {
       const change = Date.parse(time);

@@ -2,7 +2,7 @@
 // this process, each with its own connections to a real server.
 import { allowWarnings } from '../../support/allow-warnings.js';
 import { listReleasesFrom, PREVIOUS_RELEASE, type Release } from '../../support/package/releases.js';
-import { oneInQuickRun } from '../../support/rounds.js';
+import { halfInQuickRun, oneInQuickRun } from '../../support/rounds.js';
 import { Application, type Method, METHODS } from './fencing/application.js';
 import { Database } from './fencing/database.js';
 import { describeFences } from './fencing/describe-fences.js';
@@ -39,7 +39,13 @@ describe.each(['postgres', 'mariadb'] as const)('fences on %s', (engine) => {
   }, 120_000);
   afterAll(() => database.stop());
 
-  describe.each(RELEASES)('with release $release', ({ release, pairings, load }) => {
+  // A quick run divides the older releases, and the pairings of the previous one, between the databases.
+  const half = engine === 'postgres' ? 0 : 1;
+  const older = halfInQuickRun(half, RELEASES.slice(0, -1));
+  const previous = RELEASES.at(-1)!;
+  const releases = [...older, { ...previous, pairings: halfInQuickRun(half, previous.pairings) }];
+
+  describe.each(releases)('with release $release', ({ release, pairings, load }) => {
     let applications: Record<Version, Application>;
     beforeAll(async () => {
       expect((await load('core')).Locker).not.toBe((await loadPresent('core')).Locker);

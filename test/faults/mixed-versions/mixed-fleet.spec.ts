@@ -2,7 +2,7 @@
 // and claims. A quick run has the previous release on every backend, and a sample of the older ones. Only the previous
 // release has the rounds of a full run.
 import { listReleasesFrom } from '../../support/package/releases.js';
-import { firstInQuickRun, halfInQuickRun, oneInQuickRun } from '../../support/rounds.js';
+import { firstInQuickRun, oneInQuickRun } from '../../support/rounds.js';
 import { DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../../support/security/dedicated-backends.js';
 import { describeClaims } from './fleet/describe-claims.js';
 import { describeLocks } from './fleet/describe-locks.js';
@@ -24,11 +24,14 @@ describe('a mixed fleet with release 3d77914', () => {
 describe('a mixed fleet with release 8c7f4f6', () => {
   const getRelease = useRelease('8c7f4f6');
 
-  describe.each(halfInQuickRun(1, DEDICATED_BACKEND_NAMES))('on %s', (backend) => {
-    const fleet = useFleet(getRelease, DEDICATED_BACKENDS[backend]);
-    describeLocks(fleet, { hasQueue: backend !== 'sqlite' });
-    describeOperations(fleet);
-  });
+  describe.each(oneInQuickRun(DEDICATED_BACKEND_NAMES.indexOf('redis'), DEDICATED_BACKEND_NAMES))(
+    'on %s',
+    (backend) => {
+      const fleet = useFleet(getRelease, DEDICATED_BACKENDS[backend]);
+      describeLocks(fleet, { hasQueue: backend !== 'sqlite' });
+      describeOperations(fleet);
+    },
+  );
 });
 
 // These store the same data, except that format 5 changes how SQL waiters are woken. The releases above use the old way.

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { MarkLocks } from '../../../lib/nest/nestjs-locks/mark-locks.js';
 import { EDGE_CASE_KEYS } from '../../../lib/testing/conformance/edge-case-keys.js';
 import { MARK_STORE_FIXTURES, type MarkStoreFixture } from '../../support/clients/mark-store-fixtures.js';
+import { halfInQuickRun } from '../../support/rounds.js';
 
 const CALLERS = 32;
 /** A lease that does not expire during a test. */
@@ -13,7 +14,7 @@ const EXPIRY_MARGIN_MS = 50;
 const BUSY = { acquired: false };
 const DAY_MS = 24 * 60 * 60 * 1000;
 
-describe.each(MARK_STORE_FIXTURES)('the @nestjs/locks contract on $name', ({ start }) => {
+describe.each(halfInQuickRun(0, MARK_STORE_FIXTURES))('the @nestjs/locks contract on $name', ({ start }) => {
   let backend: MarkStoreFixture;
   let first: MarkLocks;
   let second: MarkLocks;

@@ -1,6 +1,7 @@
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import { RedisFixture } from '../../support/fixtures/redis.fixture.js';
+import { oneInQuickRun } from '../../support/rounds.js';
 
 /**
  * The lease is long enough for a busy machine to keep 1,000 waiters alive. An entry that expired early would falsify
@@ -54,10 +55,12 @@ describe('F60: redis: kill -9 of 1,000 waiters', () => {
     });
   }
 
-  it.each([
-    { where: 'on one key', keys: 1, callers: PER_PROCESS },
-    { where: 'on 250 keys', keys: PER_PROCESS, callers: 1 },
-  ])(
+  it.each(
+    oneInQuickRun(1, [
+      { where: 'on one key', keys: 1, callers: PER_PROCESS },
+      { where: 'on 250 keys', keys: PER_PROCESS, callers: 1 },
+    ]),
+  )(
     '$where: serves the surviving waiters immediately, and leaves nothing behind',
     async ({ keys, callers }) => {
       const names = Array.from({ length: keys }, (_, n) => `order:${n}`);

@@ -5,6 +5,7 @@ import { openRedis } from '../../../lib/backends/redis/redis.options.js';
 import { type LockBackend, Locker } from '../../../lib/core/index.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { latency } from '../../support/proxy/toxics.js';
+import { oneInQuickRun } from '../../support/rounds.js';
 import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { DRIVERS } from './sentinel/sentinel.fixture.js';
 
@@ -48,7 +49,7 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
 
-describe.each(DRIVERS)('redis: a demoted master, with %s', (_name, driver) => {
+describe.each(oneInQuickRun(1, DRIVERS))('redis: a demoted master, with %s', (_name, driver) => {
   it('serves the calls if the address moves 1.2 s later', async () => {
     const locker = createLocker(openRedis({ url: address.url }, driver));
     const held = await locker.acquire('held');
@@ -69,7 +70,7 @@ describe.each(DRIVERS)('redis: a demoted master, with %s', (_name, driver) => {
     expect(await other.administer((admin) => admin.exists('lock:held'))).toBe(0);
   });
 
-  it.each([0, 40, 130])('names the replica if the address stays, %i ms away', async (roundTripMs) => {
+  it.each(oneInQuickRun(2, [0, 40, 130]))('names the replica if the address stays, %i ms away', async (roundTripMs) => {
     await demote(old);
     address.add(latency({ latencyMs: roundTripMs / 2 }));
     const locker = createLocker(openRedis({ url: address.url }, driver));

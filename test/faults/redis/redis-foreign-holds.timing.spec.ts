@@ -6,6 +6,7 @@ import { monitorRedis } from '../../support/clients/monitor-redis.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
 import { untilWaitersSubscribed } from '../../support/clients/until-waiters-subscribed.js';
+import { firstInQuickRun } from '../../support/rounds.js';
 import { FOREIGN_CLIENTS } from './foreign-clients.js';
 
 const WAIT_MS = 20_000;
@@ -36,7 +37,7 @@ describe('locks held by other libraries', () => {
   const untilQueued = (count: number): Promise<void> =>
     pollUntil(`${count} waiters are queued`, async () => (await admin.zcard('nestjs-locked:queue{mutex:k}')) === count);
 
-  describe.each(FOREIGN_CLIENTS)('%j', (foreignClient) => {
+  describe.each(firstInQuickRun(FOREIGN_CLIENTS))('%j', (foreignClient) => {
     it('is polled quickly only by the first waiter, which gets the key soon after the release', async () => {
       const settings = [foreignClient, { client: 'nestjs-locked' }, { client: 'nestjs-locked' }] as const;
       const [theirs, ...ours] = (await processes.borrow(...settings)) as [LockProcess, LockProcess, LockProcess];

@@ -3,7 +3,7 @@
  * less than 11 bytes per cycle.
  */
 import { runNode } from '../../support/processes/run-node.js';
-import { rounds } from '../../support/rounds.js';
+import { oneInQuickRun, rounds } from '../../support/rounds.js';
 import {
   type DedicatedBackend,
   DEDICATED_BACKEND_NAMES,
@@ -72,7 +72,7 @@ describe(`F61: ${CYCLES} cycles of acquiring, waiting, aborting and losing locks
 
   it('on the memory backend', async () => expectNoLeaks(await runCycles('memory:?singleProcess=true')), timeoutMs);
 
-  describe.each(DEDICATED_BACKEND_NAMES)('on %s', (name) => {
+  describe.each(oneInQuickRun(DEDICATED_BACKEND_NAMES.indexOf('redis'), DEDICATED_BACKEND_NAMES))('on %s', (name) => {
     let backend: DedicatedBackend;
     beforeAll(async () => {
       backend = await DEDICATED_BACKENDS[name]();

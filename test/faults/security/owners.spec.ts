@@ -5,6 +5,7 @@ import { inspect } from 'node:util';
 import { loadBackend } from '../../../lib/backends/backend.loader.js';
 import { type AcquireRequest, type LockBackend, lockChannels, Locker } from '../../../lib/core/index.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
+import { halfInQuickRun } from '../../support/rounds.js';
 import { findLeaks } from '../../support/security/canary.js';
 import { DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../../support/security/dedicated-backends.js';
 import { startRedis } from '../../support/servers/redis-server.js';
@@ -64,7 +65,12 @@ async function collectVisibleValues(url: string, owners: Set<string>, injectFaul
 }
 
 // An owner ID must stay secret because it is enough to renew or release a lock.
-it.each(DEDICATED_BACKEND_NAMES.filter((name) => name !== 'sqlite'))(
+it.each(
+  halfInQuickRun(
+    0,
+    DEDICATED_BACKEND_NAMES.filter((name) => name !== 'sqlite'),
+  ),
+)(
   'never exposes an owner ID, even when the connection to %s fails while a lock is held',
   async (name) => {
     const backend = await DEDICATED_BACKENDS[name]();

@@ -4,7 +4,7 @@ import { IS_FULL_RUN, SEED } from '../../support/rounds.js';
 import { PLANTED_DEFECTS } from './planted-defects.js';
 import { simulate } from './simulate.js';
 
-const SEEDS = Array.from({ length: IS_FULL_RUN ? 100 : 4 }, (_, i) => SEED + i);
+const SEEDS = Array.from({ length: IS_FULL_RUN ? 100 : 2 }, (_, i) => SEED + i);
 
 // Elections and jobs warn about every outage.
 beforeEach(() => void jest.spyOn(process, 'emitWarning').mockReturnValue());

@@ -6,6 +6,7 @@ import { pollUntil } from '../../support/timing/poll-until.js';
 import { startPgBouncer } from '../../support/servers/pg-bouncer.js';
 import { withSchedulerDelay } from '../../support/timing/scheduler-delay.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
+import { IS_FULL_RUN } from '../../support/rounds.js';
 import { getListenerPids } from './listener-pids.js';
 
 allowWarnings(/^NESTJS_LOCKED_SQL Cannot listen/);
@@ -97,23 +98,25 @@ describe('postgres: waking waiters', () => {
     refusingServer.close();
   });
 
-  it('detects an unresponsive listening connection, even under steady traffic', async () => {
-    const proxy = await fixture.proxy();
-    const listenState = { url: fixture.server.url, listen: proxy.url };
-    const [holder, waiter] = [fixture.locker(listenState), fixture.locker(listenState)];
-    const untilListening = () =>
-      pollUntil('the waiter is listening', async () => (await getListenerPids(fixture)).length >= 1).then(() =>
-        pause(1_000),
-      );
-    expect(await measureHandoff('silent', holder, waiter, untilListening)).toBeLessThan(LISTENING_POLL_MS / 4);
-    proxy.blackhole('both');
-    const handoffTimes = [Infinity];
-    const isDetected = (): boolean => handoffTimes.length > 5 && Math.max(...handoffTimes.slice(-5)) < POLL_MS + 50;
-    for (const end = performance.now() + 14_000; performance.now() < end && !isDetected();) {
-      handoffTimes.push(await measureHandoff('silent', holder, waiter));
-    }
-    expect(isDetected()).toBe(true);
-  }, 60_000);
+  if (IS_FULL_RUN) {
+    it('detects an unresponsive listening connection, even under steady traffic', async () => {
+      const proxy = await fixture.proxy();
+      const listenState = { url: fixture.server.url, listen: proxy.url };
+      const [holder, waiter] = [fixture.locker(listenState), fixture.locker(listenState)];
+      const untilListening = () =>
+        pollUntil('the waiter is listening', async () => (await getListenerPids(fixture)).length >= 1).then(() =>
+          pause(1_000),
+        );
+      expect(await measureHandoff('silent', holder, waiter, untilListening)).toBeLessThan(LISTENING_POLL_MS / 4);
+      proxy.blackhole('both');
+      const handoffTimes = [Infinity];
+      const isDetected = (): boolean => handoffTimes.length > 5 && Math.max(...handoffTimes.slice(-5)) < POLL_MS + 50;
+      for (const end = performance.now() + 14_000; performance.now() < end && !isDetected();) {
+        handoffTimes.push(await measureHandoff('silent', holder, waiter));
+      }
+      expect(isDetected()).toBe(true);
+    }, 60_000);
+  }
 
   it('completes the `listen` URL from the main connection options, including a password function', async () => {
     const { hostname: host, port, username, password } = new URL(fixture.server.url);

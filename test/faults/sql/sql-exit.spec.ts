@@ -3,6 +3,7 @@ import { Child } from '../../support/processes/child.js';
 import type { AddedToxic, TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import type { Toxic } from '../../support/proxy/toxic.js';
 import { blackhole, latency } from '../../support/proxy/toxics.js';
+import { oneInQuickRun } from '../../support/rounds.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 
 /** Forwards this many replies on each connection, and then nothing, not even the end of the connection. */
@@ -56,12 +57,15 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: an application closes while 
   });
 
   // The counts reach from the start of the handshake to the first statement.
-  it.each([0, 1, 2, 3, 4])('exits if they get %i replies after app.close(), and then nothing', async (replies) => {
-    const delay = addToNewConnections(proxy, blackhole());
-    addToNewConnections(proxy, silentAfter(replies));
-    await closeWhileConnecting();
-    await child.until('the end of app.close()', () => child.output !== '');
-    delay.remove();
-    await expectCleanExit();
-  });
+  it.each(oneInQuickRun(engine === 'postgres' ? 1 : 2, [0, 1, 2, 3, 4]))(
+    'exits if they get %i replies after app.close(), and then nothing',
+    async (replies) => {
+      const delay = addToNewConnections(proxy, blackhole());
+      addToNewConnections(proxy, silentAfter(replies));
+      await closeWhileConnecting();
+      await child.until('the end of app.close()', () => child.output !== '');
+      delay.remove();
+      await expectCleanExit();
+    },
+  );
 });

@@ -8,6 +8,7 @@ import { ensureConnected } from '../../support/clients/ensure-connected.js';
 import { latency } from '../../support/proxy/toxics.js';
 import { retryOnStall, TimingFailure } from '../../support/timing/retry-on-stall.js';
 import { backendFromUrl } from '../../support/clients/backend-from-url.js';
+import { firstInQuickRun } from '../../support/rounds.js';
 
 /** The number of waiters that fit into a key's row, in addition to the holder. */
 const CAPACITY = { postgres: 270, mariadb: 4 };
@@ -59,7 +60,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: fairness on a hot key', (eng
     }
   }
 
-  it.each([20, 100])(
+  it.each(firstInQuickRun([20, 100]))(
     'grants a looping process at most 3 times during one wait, with a round trip of %d ms',
     async (roundTripMs) => {
       const proxy = await fixture.proxy();

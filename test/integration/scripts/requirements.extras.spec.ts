@@ -68,7 +68,7 @@ describe('on a machine that lacks Redis and cannot install it', () => {
   });
 
   it('a spec that is selected by name fails', async () => {
-    const { code, output } = await runNode(['node_modules/jest/bin/jest.js', 'nest/bullmq.redis'], { env });
+    const { code, output } = await runNode(['node_modules/jest/bin/jest.js', 'backends/redis/backend.redis'], { env });
     expect(output).toMatch(/This machine lacks redis.*This test needs redis/s);
     expect(code).toBe(1);
   }, 120_000);

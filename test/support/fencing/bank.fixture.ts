@@ -4,6 +4,7 @@ import { type Query, withSql } from '../clients/with-sql.js';
 import { startMysql } from '../servers/mysql-server.js';
 import { startSqlDatabase } from '../servers/sql-database.js';
 import { isSelected, type VersionName } from '../versions.js';
+import { halfInQuickRun } from '../rounds.js';
 import { CLIENT_NAMES } from './open-client.mjs';
 
 type Engine = 'postgres' | 'mariadb' | 'mysql';
@@ -31,6 +32,17 @@ export function listClients(engine: Engine): string[] {
     if (version !== undefined && !isSelected(version)) return false;
     return engine === 'postgres' || !ONLY_ON_POSTGRES.includes(name);
   });
+}
+
+/**
+ * Returns the clients that a long spec runs on a database. A quick run with several databases gives half of the clients to
+ * PostgreSQL and half to the others. A client that needs PostgreSQL stays there.
+ */
+export function divideClients(engine: Engine, list: (engine: Engine) => readonly string[]): string[] {
+  const isDivided = ENGINES.includes('postgres') && ENGINES.length > 1;
+  const portable = list('mariadb').filter((name) => list('postgres').includes(name));
+  const share = isDivided ? halfInQuickRun(engine === 'postgres' ? 0 : 1, portable) : portable;
+  return list(engine).filter((name) => share.includes(name) || !portable.includes(name));
 }
 
 /** Both forms of `joinTransactions()`, for the accounting test and the differential test. */

@@ -1,4 +1,4 @@
-// Child process of child.slow.spec.ts. It sends each of its arguments as a message, and then runs commands.
+// Child process of child.extras.spec.ts. It sends each of its arguments as a message, and then runs commands.
 import { once } from 'node:events';
 
 const commands = {

@@ -9,13 +9,14 @@
 // A difference is a bug unless the manual, TSDoc or a header comment promises it. In that case, add it to differences.ts.
 // To test other options of LockModule, add an entry to `CONFIGURATIONS`.
 import {
+  divideClients,
   ENGINES,
   listClients,
   listJoinedClients,
   listOtherDrivers,
   useBank,
 } from '../../../support/fencing/bank.fixture.js';
-import { halfInQuickRun, IS_FULL_RUN } from '../../../support/rounds.js';
+import { IS_FULL_RUN } from '../../../support/rounds.js';
 import { type Configuration, expectNoDifferences, TIMEOUT_MS } from './run-differential.js';
 
 /** The configurations besides the registered clients, by title. */
@@ -37,20 +38,14 @@ describe.each(ENGINES)('on %s, a fenced transaction behaves like the own transac
   const expectSame = (configuration: Configuration) =>
     expectNoDifferences({ ...configuration, url: bank.url, adminUrl: bank.adminUrl });
 
-  // The quick run has each client on one database, and some clients need PostgreSQL.
-  const isDivided = ENGINES.includes('postgres') && ENGINES.length > 1;
-  const portable = listClients('mariadb');
-  const clients = [
-    ...(isDivided ? halfInQuickRun(engine === 'postgres' ? 0 : 1, portable) : portable),
-    ...listClients(engine).filter((client) => !portable.includes(client)),
-    ...listOtherDrivers(engine),
-  ];
+  const clients = [...divideClients(engine, listClients), ...listOtherDrivers(engine)];
   // That adapter sends SAVEPOINT as a prepared statement, which MySQL refuses also in its own transactions.
   const lacksSavepoints = (client: string): boolean => engine === 'mysql' && client === 'Prisma and nestjs-cls';
   it.each(clients)('of %s', (client) => expectSame({ client, lacksSavepoints: lacksSavepoints(client) }), TIMEOUT_MS);
 
-  for (const client of listJoinedClients(engine))
+  for (const client of divideClients(engine, listJoinedClients))
     it(`of ${client}`, () => expectSame({ client, usesInjected: true }), TIMEOUT_MS);
 
-  it.each(Object.entries(CONFIGURATIONS))('of %s', (_, configuration) => expectSame(configuration), TIMEOUT_MS);
+  const titles = divideClients(engine, () => Object.keys(CONFIGURATIONS));
+  it.each(titles)('of %s', (title) => expectSame(CONFIGURATIONS[title]!), TIMEOUT_MS);
 });

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import * as ioredis from 'ioredis';
 import { runNode } from '../../../support/processes/run-node.js';
+import { IS_FULL_RUN } from '../../../support/rounds.js';
 import type { Period } from '../../../support/timing/period.js';
 import { assertInTime, retryOnStall } from '../../../support/timing/retry-on-stall.js';
 import { SentinelFixture } from './sentinel.fixture.js';
@@ -34,26 +35,28 @@ describe('a process that can watch no Sentinel starts, locks, warns and exits', 
   const run = (test: (fixture: SentinelFixture) => Promise<void>) => (): Promise<void> =>
     retryOnStall(() => SentinelFixture.use(ioredis, {}, test));
 
-  it(
-    'if they refuse the subscription, are down, hang, close each connection or require a password',
-    run(async (fixture) => {
-      const [refusing, down, hung] = fixture.sentinels;
-      const protectedSentinel = await fixture.startStaleSentinel();
-      await refusing.call('ACL', 'SETUSER', 'default', '-subscribe');
-      await down.kill();
-      hung.signal('SIGSTOP');
-      const closing = await startClosingServer(fixture);
-      await protectedSentinel.call('ACL', 'SETUSER', 'default', 'resetpass', '>secret');
-      await expectOnlyWarning(fixture.through([refusing, down, hung, closing, protectedSentinel]), [
-        `${refusing.port}: NOPERM`,
-        `${down.port}: ECONNREFUSED`,
-        `${hung.port}: no reply within 2000 ms`,
-        `${closing.port}: (connection closed|ECONNRESET|EPIPE)`,
-        `${protectedSentinel.port}: NOAUTH`,
-      ]);
-    }),
-    TIMEOUT_MS,
-  );
+  if (IS_FULL_RUN) {
+    it(
+      'if they refuse the subscription, are down, hang, close each connection or require a password',
+      run(async (fixture) => {
+        const [refusing, down, hung] = fixture.sentinels;
+        const protectedSentinel = await fixture.startStaleSentinel();
+        await refusing.call('ACL', 'SETUSER', 'default', '-subscribe');
+        await down.kill();
+        hung.signal('SIGSTOP');
+        const closing = await startClosingServer(fixture);
+        await protectedSentinel.call('ACL', 'SETUSER', 'default', 'resetpass', '>secret');
+        await expectOnlyWarning(fixture.through([refusing, down, hung, closing, protectedSentinel]), [
+          `${refusing.port}: NOPERM`,
+          `${down.port}: ECONNREFUSED`,
+          `${hung.port}: no reply within 2000 ms`,
+          `${closing.port}: (connection closed|ECONNRESET|EPIPE)`,
+          `${protectedSentinel.port}: NOAUTH`,
+        ]);
+      }),
+      TIMEOUT_MS,
+    );
+  }
 
   it(
     'if one refuses the subscription, and another has an unknown certificate',

@@ -3,6 +3,7 @@ import { openRedis } from '../../../../lib/backends/redis/redis.options.js';
 import { Locker } from '../../../../lib/core/index.js';
 import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
 import { latency } from '../../../support/proxy/toxics.js';
+import { oneInQuickRun } from '../../../support/rounds.js';
 import { LOCKER, type RedisServer, startRedis } from '../../../support/servers/redis-server.js';
 import { SentinelServer } from '../../../support/servers/sentinel-server.js';
 import { DRIVERS } from './sentinel.fixture.js';
@@ -32,7 +33,7 @@ async function createDistantAddress(): Promise<{ host: string; port: number }> {
   return { host: '127.0.0.1', port: Number(new URL(proxy.url).port) };
 }
 
-describe.each(DRIVERS)('redis: distant Sentinels, with %s', (_name, driver) => {
+describe.each(oneInQuickRun(1, DRIVERS))('redis: distant Sentinels, with %s', (_name, driver) => {
   async function createLocker(count: number, options: RedisOptions, operationTimeout?: number): Promise<Locker> {
     const sentinels = await Promise.all(Array.from({ length: count }, createDistantAddress));
     const connection = { ...LOCKER, name: 'locks', sentinels, ...options };
@@ -42,12 +43,15 @@ describe.each(DRIVERS)('redis: distant Sentinels, with %s', (_name, driver) => {
   }
 
   // With three, the call ends before the driver has asked them all.
-  it.each([1, 3])('names `sentinelCommandTimeout` if %i of them are too slow for it', async (count) => {
-    const locker = await createLocker(count, {});
-    const error = { transient: true, message: expect.stringContaining('`connection.sentinelCommandTimeout`') };
-    await expect(locker.ping()).rejects.toMatchObject(error);
-    await expect(locker.tryAcquire('order')).rejects.toMatchObject(error);
-  });
+  it.each(oneInQuickRun(1, [1, 3]))(
+    'names `sentinelCommandTimeout` if %i of them are too slow for it',
+    async (count) => {
+      const locker = await createLocker(count, {});
+      const error = { transient: true, message: expect.stringContaining('`connection.sentinelCommandTimeout`') };
+      await expect(locker.ping()).rejects.toMatchObject(error);
+      await expect(locker.tryAcquire('order')).rejects.toMatchObject(error);
+    },
+  );
 
   it.each<[string, RedisOptions, number]>([
     ['sentinelCommandTimeout', { sentinelCommandTimeout: 1_400 }, 2_000],

@@ -7,6 +7,7 @@ import { type RedisServer, startRedis } from '../../../support/servers/redis-ser
 import { now, periodSince } from '../../../support/timing/period.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
 import { assertInTime, retryOnStall } from '../../../support/timing/retry-on-stall.js';
+import { firstInQuickRun, IS_FULL_RUN } from '../../../support/rounds.js';
 import { DRIVERS, SentinelFixture } from './sentinel.fixture.js';
 import { expectSafeFailover } from './traffic.js';
 
@@ -19,24 +20,26 @@ function onDeployment(driver: typeof ioredis5, options: DeploymentOptions, test:
   return retryOnStall(() => SentinelFixture.use(driver, options, test));
 }
 
-describe.each(DRIVERS)('SENTINEL FAILOVER on %s', (_name, driver) => {
+describe.each(firstInQuickRun(DRIVERS))('SENTINEL FAILOVER on %s', (_name, driver) => {
   const run = (options: DeploymentOptions, test: Test) => (): Promise<void> => onDeployment(driver, options, test);
 
-  it(
-    'is safe 2 s after a rolling restart, under a leader that the URL omits, and again when the old master has caught up',
-    run({}, async (fixture) => {
-      const [first, second, third] = fixture.sentinels;
-      const locker = await fixture.connect({ url: fixture.deployment.url.replace(/,[^/]+/, '') });
-      await fixture.untilWatched(fixture.sentinels);
-      for (const sentinel of fixture.sentinels) await sentinel.restart('kept');
-      await pause(2_000);
-      await expectSafeFailover(locker, () => fixture.switchOver(third, first));
-      await fixture.untilCaughtUp();
-      await expectSafeFailover(locker, () => fixture.switchOver(second, first));
-      expect(fixture.warnings).toEqual([]);
-    }),
-    TIMEOUT_MS,
-  );
+  if (IS_FULL_RUN) {
+    it(
+      'is safe 2 s after a rolling restart, under a leader that the URL omits, and again when the old master has caught up',
+      run({}, async (fixture) => {
+        const [first, second, third] = fixture.sentinels;
+        const locker = await fixture.connect({ url: fixture.deployment.url.replace(/,[^/]+/, '') });
+        await fixture.untilWatched(fixture.sentinels);
+        for (const sentinel of fixture.sentinels) await sentinel.restart('kept');
+        await pause(2_000);
+        await expectSafeFailover(locker, () => fixture.switchOver(third, first));
+        await fixture.untilCaughtUp();
+        await expectSafeFailover(locker, () => fixture.switchOver(second, first));
+        expect(fixture.warnings).toEqual([]);
+      }),
+      TIMEOUT_MS,
+    );
+  }
 
   it(
     'is safe while the Sentinel that ioredis would ask next hangs',

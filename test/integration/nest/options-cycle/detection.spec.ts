@@ -22,7 +22,7 @@ const FAILURE = IS_BEFORE_NESTJS_12 ? /^hangs$/ : /A circular dependency has bee
 const warnings = captureWarnings();
 const getCycleWarnings = () => warnings.filter((warning) => warning.includes('cannot start'));
 
-/** Waits for the result or a reported cycle. `output.spec.ts` shows that a reported application never starts. */
+/** Waits for the result or a reported cycle. `output.slow.spec.ts` shows that a reported application never starts. */
 async function compile(application: ModuleMetadata, mocker?: MockFactory): Promise<string> {
   const builder = Test.createTestingModule(application);
   if (mocker) builder.useMocker(mocker);

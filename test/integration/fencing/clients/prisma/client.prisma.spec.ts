@@ -7,6 +7,7 @@ import { ENGINES, useBank } from '../../../../support/fencing/bank.fixture.js';
 import { createLocker } from '../../../../support/fencing/leases.fixture.js';
 import { type OpenClient, openClient } from '../../../../support/fencing/open-client.mjs';
 import { runNode } from '../../../../support/processes/run-node.js';
+import { IS_FULL_RUN } from '../../../../support/rounds.js';
 import { startPostgres } from '../../../../support/servers/sql-server.js';
 
 interface Operation {
@@ -88,8 +89,7 @@ describe.each(['Prisma', 'Prisma 6'])('%s with row-level security', (name) => {
 
 describe.each([
   ...ENGINES.map((engine) => ['Prisma', engine] as const),
-  ['Prisma and nestjs-cls', 'postgres'],
-  ['Prisma 6', 'postgres'],
+  ...(IS_FULL_RUN ? ['Prisma and nestjs-cls', 'Prisma 6'] : []).map((name) => [name, 'postgres'] as const),
 ] as const)('the pool of %s on %s', (name, engine) => {
   const server = engine === 'postgres' ? bank : useBank(engine);
   const mistakes: Record<string, (readOutside: () => Promise<void>, tx: Prisma) => Promise<unknown>> = {

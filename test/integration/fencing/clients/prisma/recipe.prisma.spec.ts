@@ -5,14 +5,11 @@ import { useBank } from '../../../../support/fencing/bank.fixture.js';
 import { pack, type Packed, runNpm } from '../../../../support/package/packed.js';
 import { Child } from '../../../../support/processes/child.js';
 import { runNode } from '../../../../support/processes/run-node.js';
+import { IS_FULL_RUN } from '../../../../support/rounds.js';
 import { assertDeclared } from '../../../../support/servers/assert-declared.mjs';
 import { type Server, startServer } from '../../../../support/servers/start-server.js';
 
-const APPS = [
-  ['Prisma 7', 'prisma'],
-  ['Prisma 6', 'prisma-6'],
-  ['Drizzle', 'drizzle'],
-];
+const APPS = [['Prisma 7', 'prisma'], ...(IS_FULL_RUN ? [['Prisma 6', 'prisma-6']] : []), ['Drizzle', 'drizzle']];
 const TSC_OPTIONS =
   '--module nodenext --target es2022 --strict --skipLibCheck --experimentalDecorators --emitDecoratorMetadata --types node';
 
