@@ -55,9 +55,7 @@ describe('flash sale', () => {
       },
       SALE_TEST_TIMEOUT_MS,
     );
-  }
 
-  if (IS_FULL_RUN) {
     it(
       'exits with code 1 if the only run oversells without the lock',
       async () => {

@@ -71,78 +71,77 @@ async function startSqlBackend(engine: Engine): Promise<TestBackend> {
   };
 }
 
+const TESTED_BACKENDS = halfInQuickRun(0, ['redis', 'postgres', 'mariadb', 'zookeeper'] as const);
+
 /** F21, F42: the network delivers nothing, but no connection is closed. */
-describe.each(halfInQuickRun(0, ['redis', 'postgres', 'mariadb', 'zookeeper'] as const))(
-  '%s: unresponsive backend',
-  (name) => {
-    let backend: TestBackend;
-    let fixture: TestBackend['fixture'];
+describe.each(TESTED_BACKENDS)('%s: unresponsive backend', (name) => {
+  let backend: TestBackend;
+  let fixture: TestBackend['fixture'];
 
-    beforeAll(async () => {
-      backend = await BACKENDS[name]();
-      fixture = backend.fixture;
-    }, 120_000);
-    afterAll(() => fixture.stop());
+  beforeAll(async () => {
+    backend = await BACKENDS[name]();
+    fixture = backend.fixture;
+  }, 120_000);
+  afterAll(() => fixture.stop());
 
-    /** Returns the duration of `work`, and its result or error. */
-    async function timed(work: () => Promise<unknown>): Promise<{ elapsedMs: number; outcome: unknown }> {
-      const startedAt = performance.now();
-      const outcome = await work().catch((error: unknown) => error);
-      return { elapsedMs: performance.now() - startedAt, outcome };
-    }
+  /** Returns the duration of `work`, and its result or error. */
+  async function timed(work: () => Promise<unknown>): Promise<{ elapsedMs: number; outcome: unknown }> {
+    const startedAt = performance.now();
+    const outcome = await work().catch((error: unknown) => error);
+    return { elapsedMs: performance.now() - startedAt, outcome };
+  }
 
-    const DIRECTIONS = ['both', 'toServer', 'toClient'] as const;
-    it('ends every call within its timeout when traffic is blocked in either or both directions, then recovers', async () => {
-      // The cases run concurrently because they mostly wait.
-      await Promise.all(DIRECTIONS.map(testBlockedTraffic));
-      // Give requests that are still in flight time to arrive.
-      await pause(LEASE_MS);
-      await pollUntil('the backend is clean', async () => (await backend.residue()) === 0, LEASE_MS);
-    });
+  const DIRECTIONS = ['both', 'toServer', 'toClient'] as const;
+  it('ends every call within its timeout when traffic is blocked in either or both directions, then recovers', async () => {
+    // The cases run concurrently because they mostly wait.
+    await Promise.all(DIRECTIONS.map(testBlockedTraffic));
+    // Give requests that are still in flight time to arrive.
+    await pause(LEASE_MS);
+    await pollUntil('the backend is clean', async () => (await backend.residue()) === 0, LEASE_MS);
+  });
 
-    async function testBlockedTraffic(direction: (typeof DIRECTIONS)[number]): Promise<void> {
-      const proxy = await fixture.proxy();
-      const locker = await ensureConnected(fixture.locker(proxy.url));
-      const toKey = (name: string) => `${name}-${direction}`;
-      const options = { lease: LEASE_MS, wait: 1_000 };
-      // Connect the second locker first. On a busy machine, connecting could delay the renewals of the short leases.
-      const other = await (
-        await ensureConnected(fixture.locker())
-      ).acquire(toKey('taken'), { ...options, lease: 10_000 });
-      const [held, toRelease] = await Promise.all([
-        locker.acquire(toKey('held'), options),
-        locker.acquire(toKey('given'), options),
+  async function testBlockedTraffic(direction: (typeof DIRECTIONS)[number]): Promise<void> {
+    const proxy = await fixture.proxy();
+    const locker = await ensureConnected(fixture.locker(proxy.url));
+    const toKey = (name: string) => `${name}-${direction}`;
+    const options = { lease: LEASE_MS, wait: 1_000 };
+    // Connect the second locker first. On a busy machine, connecting could delay the renewals of the short leases.
+    const other = await (
+      await ensureConnected(fixture.locker())
+    ).acquire(toKey('taken'), { ...options, lease: 10_000 });
+    const [held, toRelease] = await Promise.all([
+      locker.acquire(toKey('held'), options),
+      locker.acquire(toKey('given'), options),
+    ]);
+    const waiting = timed(() => locker.acquire(toKey('taken'), options));
+    await backend.untilHasWaiter(toKey('taken'));
+    const { result, delayMs } = await withSchedulerDelay(async () => {
+      proxy.blackhole(direction);
+      return Promise.all([
+        timed(() => untilLost(held)),
+        timed(() => locker.tryAcquire(toKey('tried'))),
+        timed(() => locker.acquire(toKey('waited'), options)),
+        waiting,
+        timed(() => toRelease.release()),
       ]);
-      const waiting = timed(() => locker.acquire(toKey('taken'), options));
-      await backend.untilHasWaiter(toKey('taken'));
-      const { result, delayMs } = await withSchedulerDelay(async () => {
-        proxy.blackhole(direction);
-        return Promise.all([
-          timed(() => untilLost(held)),
-          timed(() => locker.tryAcquire(toKey('tried'))),
-          timed(() => locker.acquire(toKey('waited'), options)),
-          waiting,
-          timed(() => toRelease.release()),
-        ]);
-      });
-      const [loss, tried, waited, queued, released] = result;
-      const slackMs = 50 + 5 * delayMs;
-      expect(loss.outcome).toMatchObject({ code: 'LOCK_LOST', reason: 'expired' });
-      expect(loss.elapsedMs).toBeLessThan(LEASE_MS + delayMs);
-      for (const { outcome, elapsedMs } of [tried, waited]) {
-        expect(outcome).toMatchObject(backend.noReplyError);
-        expect(elapsedMs).toBeLessThan(CALL_TIMEOUT_MS + slackMs);
-      }
-      expect(queued.outcome).toMatchObject({ code: expect.stringMatching(/LOCK_(TIMEOUT|BACKEND)/) });
-      expect(queued.elapsedMs).toBeLessThan(CALL_TIMEOUT_MS + options.wait + slackMs);
-      expect(released.outcome).toMatchObject(backend.releaseOutcome);
-      expect(released.elapsedMs).toBeLessThan(CALL_TIMEOUT_MS + slackMs);
-
-      await proxy.heal();
-      const reacquired = await locker.acquire(toKey('held'), { lease: LEASE_MS, wait: 10_000 });
-      expect(reacquired.token).toBeGreaterThan(held.token);
-      await reacquired.release();
-      await other.release();
+    });
+    const [loss, tried, waited, queued, released] = result;
+    const slackMs = 50 + 5 * delayMs;
+    expect(loss.outcome).toMatchObject({ code: 'LOCK_LOST', reason: 'expired' });
+    expect(loss.elapsedMs).toBeLessThan(LEASE_MS + delayMs);
+    for (const { outcome, elapsedMs } of [tried, waited]) {
+      expect(outcome).toMatchObject(backend.noReplyError);
+      expect(elapsedMs).toBeLessThan(CALL_TIMEOUT_MS + slackMs);
     }
-  },
-);
+    expect(queued.outcome).toMatchObject({ code: expect.stringMatching(/LOCK_(TIMEOUT|BACKEND)/) });
+    expect(queued.elapsedMs).toBeLessThan(CALL_TIMEOUT_MS + options.wait + slackMs);
+    expect(released.outcome).toMatchObject(backend.releaseOutcome);
+    expect(released.elapsedMs).toBeLessThan(CALL_TIMEOUT_MS + slackMs);
+
+    await proxy.heal();
+    const reacquired = await locker.acquire(toKey('held'), { lease: LEASE_MS, wait: 10_000 });
+    expect(reacquired.token).toBeGreaterThan(held.token);
+    await reacquired.release();
+    await other.release();
+  }
+});

@@ -59,23 +59,25 @@ describe.each(['redis', 'postgres', ...(IS_FULL_RUN ? (['mariadb'] as const) : [
     );
   });
 
-  it('500 simultaneous claims have not expired when they return, at a round trip of 20 ms', async () => {
-    const proxy = await TcpProxy.start(server.url);
-    const lockers = new Lockers();
-    try {
-      const locker = await lockers.open(proxy.url);
-      await locker.getClaim('connect');
-      proxy.add(latency({ latencyMs: 10 }));
-      const isValid = async (): Promise<boolean> => {
-        const result = await locker.claim(randomUUID(), { owner: 'ann', ttl: '3s' });
-        return result.claimed && result.claim.expiresAt > new Date();
-      };
-      expect((await Promise.all(range(500).map(isValid))).filter(Boolean).length).toBe(500);
-    } finally {
-      await lockers.stop();
-      await proxy.close();
-    }
-  }, 120_000);
+  if (IS_FULL_RUN) {
+    it('500 simultaneous claims have not expired when they return, at a round trip of 20 ms', async () => {
+      const proxy = await TcpProxy.start(server.url);
+      const lockers = new Lockers();
+      try {
+        const locker = await lockers.open(proxy.url);
+        await locker.getClaim('connect');
+        proxy.add(latency({ latencyMs: 10 }));
+        const isValid = async (): Promise<boolean> => {
+          const result = await locker.claim(randomUUID(), { owner: 'ann', ttl: '3s' });
+          return result.claimed && result.claim.expiresAt > new Date();
+        };
+        expect((await Promise.all(range(500).map(isValid))).filter(Boolean).length).toBe(500);
+      } finally {
+        await lockers.stop();
+        await proxy.close();
+      }
+    }, 120_000);
+  }
 
   if (name === 'redis') return;
 

@@ -11,6 +11,7 @@ import { registeredClient, useSqlDatabase } from '../../support/fencing/rules/sq
 import { typeOrmClients } from '../../support/fencing/rules/typeorm.fixture.js';
 import { Gate } from '../../support/gate.js';
 import { boot } from '../../support/nest/application.js';
+import { firstInQuickRun, IS_FULL_RUN } from '../../support/rounds.js';
 
 type Work = () => unknown;
 type Scenario = (shop: Shop, client: SqlClient, id: number) => Promise<unknown>;
@@ -88,7 +89,7 @@ function useClients(database: SqlDatabase) {
   };
 }
 
-describe.each(ENGINES)('joined methods that take turns on %s', (engine) => {
+describe.each(firstInQuickRun(ENGINES))('joined methods that take turns on %s', (engine) => {
   const database = useSqlDatabase(engine);
 
   describe('without a query', () => {
@@ -120,22 +121,24 @@ describe.each(ENGINES)('joined methods that take turns on %s', (engine) => {
       expect(warnings.filter((warning) => !PARALLEL_FLUSH.test(warning))).toEqual(forEachClient('at the same time'));
     }, 60_000);
 
-    it('time out on the server if they hang beyond maxHold', async () => {
-      const gate = new Gate();
-      const allStarted = new Gate();
-      let startedCount = 0;
-      const hang: Scenario = (shop, client, id) =>
-        shop.outer(async () => {
-          await client.write(id, 1);
-          if (++startedCount === clientCount) allStarted.open();
-          await Promise.all(PARTS.map((index) => shop.part(index, () => gate.pass())));
-        });
-      const running = runAll(hang, { maxHold: '3s' });
-      await allStarted.opened;
-      // This waits until all the transactions have ended. Forty turns of half a lease would outlast the test.
-      await database.query('BEGIN; LOCK TABLE nestjs_locked_fences; COMMIT');
-      gate.open();
-      expect([await running, await countWritten()]).toEqual([forEachClient('LockLostError'), 0]);
-    }, 60_000);
+    if (IS_FULL_RUN) {
+      it('time out on the server if they hang beyond maxHold', async () => {
+        const gate = new Gate();
+        const allStarted = new Gate();
+        let startedCount = 0;
+        const hang: Scenario = (shop, client, id) =>
+          shop.outer(async () => {
+            await client.write(id, 1);
+            if (++startedCount === clientCount) allStarted.open();
+            await Promise.all(PARTS.map((index) => shop.part(index, () => gate.pass())));
+          });
+        const running = runAll(hang, { maxHold: '3s' });
+        await allStarted.opened;
+        // This waits until all the transactions have ended. Forty turns of half a lease would outlast the test.
+        await database.query('BEGIN; LOCK TABLE nestjs_locked_fences; COMMIT');
+        gate.open();
+        expect([await running, await countWritten()]).toEqual([forEachClient('LockLostError'), 0]);
+      }, 60_000);
+    }
   });
 });

@@ -43,66 +43,63 @@ afterAll(async () => {
 describe.each(ENGINES)('a transfer on %s', (engine) => {
   const bank = useBank(engine);
 
-  describe.each(divideClients(engine, listClients).map((name, index) => [name, index] as const))(
-    'with %s',
-    (name, index) => {
-      let holder: Child;
-      let client: OpenClient;
-      const expectWithinLease = async (command: object, expected: string): Promise<void> => {
-        const sentAt = now();
-        holder.send(command);
-        const message = await holder.receive();
-        if (typeof message === 'object')
-          throw new TimingFailure('The holder failed without a pause', {
-            delayMs: LEASE_MS / 2,
-            during: [periodSince(sentAt)],
-          });
-        expect(message).toBe(expected);
-      };
+  const clients = divideClients(engine, listClients);
 
-      beforeAll(async () => {
-        const args = [name, bank.url, redis.url, String(LEASE_MS)];
-        holder = new Child('test/faults/fencing/paused-transfer.child.mjs', args);
-        client = await openClient(name, bank.url, 1);
-        await holder.receive();
-      }, 60_000);
+  describe.each(clients.map((name, index) => [name, index] as const))('with %s', (name, index) => {
+    let holder: Child;
+    let client: OpenClient;
+    const expectWithinLease = async (command: object, expected: string): Promise<void> => {
+      const sentAt = now();
+      holder.send(command);
+      const message = await holder.receive();
+      if (typeof message === 'object')
+        throw new TimingFailure('The holder failed without a pause', {
+          delayMs: LEASE_MS / 2,
+          during: [periodSince(sentAt)],
+        });
+      expect(message).toBe(expected);
+    };
 
-      // The first queries of some clients take longer than the lease.
-      beforeEach(async () => {
-        holder.send({ method: 'unlocked' });
-        await holder.receive();
-        await locker.using('warm-up', (lease) =>
-          fencedTransaction(client.transactions, lease, () => client.write(3, 0)),
+    beforeAll(async () => {
+      const args = [name, bank.url, redis.url, String(LEASE_MS)];
+      holder = new Child('test/faults/fencing/paused-transfer.child.mjs', args);
+      client = await openClient(name, bank.url, 1);
+      await holder.receive();
+    }, 60_000);
+
+    // The first queries of some clients take longer than the lease.
+    beforeEach(async () => {
+      holder.send({ method: 'unlocked' });
+      await holder.receive();
+      await locker.using('warm-up', (lease) => fencedTransaction(client.transactions, lease, () => client.write(3, 0)));
+    });
+
+    afterAll(async () => {
+      await holder.stop();
+      await client.close();
+    });
+
+    it.each(oneInQuickRun(index + ENGINES.indexOf(engine), CASES))('$title', ({ method, step, error }) =>
+      retryOnStall(async () => {
+        await bank.query('UPDATE accounts SET balance = 100');
+        await expectWithinLease({ method, step }, 'pausing');
+        const startedAt = now();
+        await locker.using(['account:1', 'account:3'], { wait: '20s' }, (leases) =>
+          fencedTransaction(client.transactions, leases, async () => {
+            const [from, to] = [await client.read(1), await client.read(3)];
+            await client.write(1, from - 80);
+            await client.write(3, to + 80);
+          }),
         );
-      });
+        const takeover = periodSince(startedAt);
+        holder.kill('SIGCONT');
+        expect(await holder.receive()).toMatchObject({ failed: expect.any(String), ...error });
+        expect(await bank.balances()).toEqual(method === 'fenced' ? [20, 100, 180] : [20, 180, 180]);
+        if (step !== 'idle') assertInTime('The next holder', takeover, LEASE_MS + 1_000);
 
-      afterAll(async () => {
-        await holder.stop();
-        await client.close();
-      });
-
-      it.each(oneInQuickRun(index + ENGINES.indexOf(engine), CASES))('$title', ({ method, step, error }) =>
-        retryOnStall(async () => {
-          await bank.query('UPDATE accounts SET balance = 100');
-          await expectWithinLease({ method, step }, 'pausing');
-          const startedAt = now();
-          await locker.using(['account:1', 'account:3'], { wait: '20s' }, (leases) =>
-            fencedTransaction(client.transactions, leases, async () => {
-              const [from, to] = [await client.read(1), await client.read(3)];
-              await client.write(1, from - 80);
-              await client.write(3, to + 80);
-            }),
-          );
-          const takeover = periodSince(startedAt);
-          holder.kill('SIGCONT');
-          expect(await holder.receive()).toMatchObject({ failed: expect.any(String), ...error });
-          expect(await bank.balances()).toEqual(method === 'fenced' ? [20, 100, 180] : [20, 180, 180]);
-          if (step !== 'idle') assertInTime('The next holder', takeover, LEASE_MS + 1_000);
-
-          // The holder's pool of one connection still works.
-          await expectWithinLease({ method: 'fenced' }, 'committed');
-        }),
-      );
-    },
-  );
+        // The holder's pool of one connection still works.
+        await expectWithinLease({ method: 'fenced' }, 'committed');
+      }),
+    );
+  });
 });

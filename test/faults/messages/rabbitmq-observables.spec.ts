@@ -2,7 +2,7 @@
 import { jest } from '@jest/globals';
 import { type ClientProxy, ClientProxyFactory, Transport } from '@nestjs/microservices';
 import { IS_BEFORE_NESTJS_12 } from '../../support/nestjs-version.js';
-import { halfInQuickRun, oneInQuickRun } from '../../support/rounds.js';
+import { firstInQuickRun } from '../../support/rounds.js';
 import { allProcessed, type ConsumerConfig, OBSERVABLE_FORMS, type Order, orders, TEST_TIMEOUT_MS } from './fleet.js';
 import { useRabbitMq } from './rabbitmq.fixture.js';
 import { DECLINED, Requests } from './requests.js';
@@ -16,9 +16,9 @@ const EMPTY = { queued: 0, deadLettered: 0 };
 const PAUSING: Order = { id: 0, order: 'busy', workMs: 1_200, pauses: true };
 const busy = (count: number, firstId = 0) => orders(count, () => ({ order: 'busy', workMs: 10 }), firstId);
 
-describe.each(halfInQuickRun(0, OBSERVABLE_FORMS))('RabbitMQ and the Observable of a handler: %s', (observable) => {
+describe.each(firstInQuickRun(OBSERVABLE_FORMS))('RabbitMQ and the Observable of a handler: %s', (observable) => {
   describe.each(
-    oneInQuickRun(observable === 'async' ? 0 : 1, [
+    firstInQuickRun([
       ['events', false],
       ['requests', true],
     ]),

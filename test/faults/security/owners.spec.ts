@@ -64,13 +64,10 @@ async function collectVisibleValues(url: string, owners: Set<string>, injectFaul
   return visible;
 }
 
+const SERVER_NAMES = DEDICATED_BACKEND_NAMES.filter((name) => name !== 'sqlite');
+
 // An owner ID must stay secret because it is enough to renew or release a lock.
-it.each(
-  halfInQuickRun(
-    0,
-    DEDICATED_BACKEND_NAMES.filter((name) => name !== 'sqlite'),
-  ),
-)(
+it.each(halfInQuickRun(0, SERVER_NAMES))(
   'never exposes an owner ID, even when the connection to %s fails while a lock is held',
   async (name) => {
     const backend = await DEDICATED_BACKENDS[name]();

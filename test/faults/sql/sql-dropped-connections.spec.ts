@@ -43,116 +43,115 @@ class InsertCounter {
   });
 }
 
+const ENGINES = oneInQuickRun<Engine>(1, ['postgres', 'mariadb']);
+
 /** The proxy imitates a NAT that has forgotten its connections: it discards their traffic, but accepts new ones. */
-describe.each(oneInQuickRun<Engine>(1, ['postgres', 'mariadb']))(
-  '%s: connections that are dropped silently',
-  (engine) => {
-    let fixture: SqlFixture;
-    const lockers: Locker[] = [];
+describe.each(ENGINES)('%s: connections that are dropped silently', (engine) => {
+  let fixture: SqlFixture;
+  const lockers: Locker[] = [];
 
-    beforeAll(async () => {
-      fixture = await SqlFixture.start(engine);
-    }, 120_000);
+  beforeAll(async () => {
+    fixture = await SqlFixture.start(engine);
+  }, 120_000);
 
-    afterEach(async () => {
-      jest.restoreAllMocks();
-      await Promise.all(lockers.splice(0).map((locker) => locker.close({ drain: 0 })));
+  afterEach(async () => {
+    jest.restoreAllMocks();
+    await Promise.all(lockers.splice(0).map((locker) => locker.close({ drain: 0 })));
+  });
+
+  afterAll(() => fixture.stop());
+
+  async function openFullPool(options?: LockerOptions) {
+    const proxy = await fixture.proxy();
+    const locker = new Locker(typeorm({ url: proxy.url }), options);
+    lockers.push(locker);
+    await pollUntil('all connections are open', async () => {
+      await Promise.all(Array.from({ length: POOL_SIZE }, () => locker.jobStatus('job')));
+      return proxy.acceptedCount === POOL_SIZE;
     });
+    return { proxy, locker };
+  }
 
-    afterAll(() => fixture.stop());
+  it('sends keep-alive probes after 10 s of silence', async () => {
+    const setKeepAlive = jest.spyOn(Socket.prototype, 'setKeepAlive');
+    await openFullPool({ operationTimeout: '1m' });
+    expect(setKeepAlive.mock.calls).toEqual(Array.from({ length: POOL_SIZE }, () => [true, 10_000]));
+  });
 
-    async function openFullPool(options?: LockerOptions) {
-      const proxy = await fixture.proxy();
-      const locker = new Locker(typeorm({ url: proxy.url }), options);
-      lockers.push(locker);
-      await pollUntil('all connections are open', async () => {
-        await Promise.all(Array.from({ length: POOL_SIZE }, () => locker.jobStatus('job')));
-        return proxy.acceptedCount === POOL_SIZE;
-      });
-      return { proxy, locker };
+  it('retries on a new connection, with half of the timeout left, if the pool was idle', async () => {
+    const { proxy, locker } = await openFullPool({ operationTimeout: TIMEOUT_MS });
+    jest.spyOn(systemClock, 'mono').mockImplementation(() => performance.now() + 600_000);
+    proxy.freeze();
+    // The new connection is slow, so the call fails unless the dropped one is given up early.
+    const slowConnection = proxy.blackhole('both');
+    const call = locker.using('idle', { wait: 0 }, () => 'acquired');
+    const restore = async (): Promise<void> => {
+      await pollUntil('the dropped connection is given up', () => Promise.resolve(proxy.acceptedCount > POOL_SIZE));
+      await pause(TIMEOUT_MS - getDriverTimeoutMs(TIMEOUT_MS) + 100);
+      slowConnection.remove();
+    };
+    expect(await Promise.all([call, restore()])).toEqual(['acquired', undefined]);
+  });
+
+  it('retries on a new connection if the pool was in use just before', async () => {
+    const { proxy, locker } = await openFullPool({ operationTimeout: 3_000 });
+    // Only 450 ms are left after the driver's timeout. The clock stops there, so that a stall cannot use them up.
+    const stopsAt = performance.now() + getDriverTimeoutMs(3_000) + 50;
+    jest.spyOn(systemClock, 'mono').mockImplementation(() => Math.min(performance.now(), stopsAt));
+    const dropped = new InsertCounter();
+    proxy.applyToExisting(dropped.toxic);
+    proxy.freeze();
+    expect(await locker.using('busy', { wait: 0 }, () => 'acquired')).toBe('acquired');
+    expect(dropped.count).toBe(1);
+  });
+
+  it('keeps a lease, even if the operation timeout is longer than the lease', async () => {
+    const { proxy, locker } = await openFullPool({ operationTimeout: '1m' });
+    const lease = await locker.acquire('held');
+    const getExpiry = async (): Promise<unknown> => (await fixture.row('held'))['expires_at'];
+    const firstExpiry = await getExpiry();
+    proxy.freeze();
+    await pollUntil(
+      'the lease is renewed or lost',
+      async () => lease.state === 'lost' || (await getExpiry()) !== firstExpiry,
+    );
+    lease.assertHeld();
+    proxy.cut();
+    await lease.release();
+  }, 30_000);
+
+  it('lets a slow statement finish on an idle connection, and sends it only once', async () => {
+    const { proxy, locker } = await openFullPool({ operationTimeout: TIMEOUT_MS });
+    jest.spyOn(systemClock, 'mono').mockImplementation(() => performance.now() + 600_000);
+    for (const statement of SLOW_INSERTS[engine].create) await fixture.sql(statement);
+    try {
+      const sent = new InsertCounter();
+      proxy.add(sent.toxic);
+      expect(await locker.using('slow', { wait: 0 }, () => sent.count)).toBe(1);
+    } finally {
+      await fixture.sql(SLOW_INSERTS[engine].drop);
     }
+  });
 
-    it('sends keep-alive probes after 10 s of silence', async () => {
-      const setKeepAlive = jest.spyOn(Socket.prototype, 'setKeepAlive');
-      await openFullPool({ operationTimeout: '1m' });
-      expect(setKeepAlive.mock.calls).toEqual(Array.from({ length: POOL_SIZE }, () => [true, 10_000]));
-    });
-
-    it('retries on a new connection, with half of the timeout left, if the pool was idle', async () => {
-      const { proxy, locker } = await openFullPool({ operationTimeout: TIMEOUT_MS });
-      jest.spyOn(systemClock, 'mono').mockImplementation(() => performance.now() + 600_000);
-      proxy.freeze();
-      // The new connection is slow, so the call fails unless the dropped one is given up early.
-      const slowConnection = proxy.blackhole('both');
-      const call = locker.using('idle', { wait: 0 }, () => 'acquired');
-      const restore = async (): Promise<void> => {
-        await pollUntil('the dropped connection is given up', () => Promise.resolve(proxy.acceptedCount > POOL_SIZE));
-        await pause(TIMEOUT_MS - getDriverTimeoutMs(TIMEOUT_MS) + 100);
-        slowConnection.remove();
-      };
-      expect(await Promise.all([call, restore()])).toEqual(['acquired', undefined]);
-    });
-
-    it('retries on a new connection if the pool was in use just before', async () => {
-      const { proxy, locker } = await openFullPool({ operationTimeout: 3_000 });
-      // Only 450 ms are left after the driver's timeout. The clock stops there, so that a stall cannot use them up.
-      const stopsAt = performance.now() + getDriverTimeoutMs(3_000) + 50;
-      jest.spyOn(systemClock, 'mono').mockImplementation(() => Math.min(performance.now(), stopsAt));
-      const dropped = new InsertCounter();
-      proxy.applyToExisting(dropped.toxic);
-      proxy.freeze();
-      expect(await locker.using('busy', { wait: 0 }, () => 'acquired')).toBe('acquired');
-      expect(dropped.count).toBe(1);
-    });
-
-    it('keeps a lease, even if the operation timeout is longer than the lease', async () => {
-      const { proxy, locker } = await openFullPool({ operationTimeout: '1m' });
-      const lease = await locker.acquire('held');
-      const getExpiry = async (): Promise<unknown> => (await fixture.row('held'))['expires_at'];
-      const firstExpiry = await getExpiry();
-      proxy.freeze();
-      await pollUntil(
-        'the lease is renewed or lost',
-        async () => lease.state === 'lost' || (await getExpiry()) !== firstExpiry,
-      );
-      lease.assertHeld();
+  it('does not wait for the operation timeout if the purge at shutdown gets no reply', async () => {
+    const { proxy, locker } = await openFullPool({ operationTimeout: '1m' });
+    await locker.using('used', () => undefined);
+    await pollUntil('the lock is released', async () => (await fixture.row('used'))['owner'] === null);
+    proxy.freeze();
+    let isClosed = false;
+    void locker.close().then(() => (isClosed = true));
+    try {
+      await pollUntil('the locker is closed', () => Promise.resolve(isClosed));
+    } finally {
       proxy.cut();
-      await lease.release();
-    }, 30_000);
+    }
+  }, 30_000);
 
-    it('lets a slow statement finish on an idle connection, and sends it only once', async () => {
-      const { proxy, locker } = await openFullPool({ operationTimeout: TIMEOUT_MS });
-      jest.spyOn(systemClock, 'mono').mockImplementation(() => performance.now() + 600_000);
-      for (const statement of SLOW_INSERTS[engine].create) await fixture.sql(statement);
-      try {
-        const sent = new InsertCounter();
-        proxy.add(sent.toxic);
-        expect(await locker.using('slow', { wait: 0 }, () => sent.count)).toBe(1);
-      } finally {
-        await fixture.sql(SLOW_INSERTS[engine].drop);
-      }
-    });
-
-    it('does not wait for the operation timeout if the purge at shutdown gets no reply', async () => {
-      const { proxy, locker } = await openFullPool({ operationTimeout: '1m' });
-      await locker.using('used', () => undefined);
-      await pollUntil('the lock is released', async () => (await fixture.row('used'))['owner'] === null);
-      proxy.freeze();
-      let isClosed = false;
-      void locker.close().then(() => (isClosed = true));
-      try {
-        await pollUntil('the locker is closed', () => Promise.resolve(isClosed));
-      } finally {
-        proxy.cut();
-      }
-    }, 30_000);
-
-    it('keeps its connections while the server replies', async () => {
-      const { proxy, locker } = await openFullPool({ operationTimeout: '1m' });
-      // The clock stands still, so that a stall cannot make a statement overdue.
-      jest.spyOn(systemClock, 'mono').mockReturnValue(performance.now() + 600_000);
-      await Promise.all(['a', 'b', 'c', 'd'].map((key) => locker.using(key, () => undefined)));
-      expect([proxy.acceptedCount, proxy.closedCount]).toEqual([POOL_SIZE, 0]);
-    });
-  },
-);
+  it('keeps its connections while the server replies', async () => {
+    const { proxy, locker } = await openFullPool({ operationTimeout: '1m' });
+    // The clock stands still, so that a stall cannot make a statement overdue.
+    jest.spyOn(systemClock, 'mono').mockReturnValue(performance.now() + 600_000);
+    await Promise.all(['a', 'b', 'c', 'd'].map((key) => locker.using(key, () => undefined)));
+    expect([proxy.acceptedCount, proxy.closedCount]).toEqual([POOL_SIZE, 0]);
+  });
+});

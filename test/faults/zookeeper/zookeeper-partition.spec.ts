@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { EnsembleFixture } from '../../support/fixtures/zookeeper-ensemble.fixture.js';
+import { firstInQuickRun } from '../../support/rounds.js';
 
 const SESSION_MS = 3_000;
 /** For the clients that continue on the majority side. Their sessions must outlast a leader election. */
@@ -16,7 +17,7 @@ describe('zookeeper: a minority partition', () => {
   afterEach(() => fixture.restore(), 60_000);
   afterAll(() => fixture.stop());
 
-  it.each(['leader', 'follower'] as const)(
+  it.each(firstInQuickRun(['leader', 'follower'] as const))(
     'the %s is isolated: a client of only that server loses its lease before the next grant, and a client of all servers keeps its lease',
     async (role) => {
       const key = randomUUID();

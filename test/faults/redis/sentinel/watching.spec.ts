@@ -3,6 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import * as ioredis5 from 'ioredis';
 import { SentinelServer } from '../../../support/servers/sentinel-server.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
+import { firstInQuickRun } from '../../../support/rounds.js';
 import { DRIVERS, SentinelFixture } from './sentinel.fixture.js';
 import { startTlsSentinel } from './tls-sentinel.js';
 
@@ -20,7 +21,7 @@ function untilWarned(fixture: SentinelFixture): Promise<void> {
   return pollUntil('the backend has warned', () => Promise.resolve(fixture.warnings.length > 0));
 }
 
-describe.each(DRIVERS)('watching the Sentinels on %s', (_name, driver) => {
+describe.each(firstInQuickRun(DRIVERS))('watching the Sentinels on %s', (_name, driver) => {
   const run = (test: (fixture: SentinelFixture) => Promise<void>) => (): Promise<void> =>
     SentinelFixture.use(driver, {}, test);
 
