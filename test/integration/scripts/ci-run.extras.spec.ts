@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { delimiter, join } from 'node:path';
+import { delimiter, join, resolve } from 'node:path';
 
 const FAKE_NPM = `#!/bin/sh
 echo "npm $*"
@@ -19,7 +19,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 
 function run(stages: readonly string[], failingCommand = '') {
   const env = { ...process.env, PATH: `${folder}${delimiter}${process.env['PATH']}`, FAILING_COMMAND: failingCommand };
-  const { status, stdout, stderr } = spawnSync('.ci/run', stages, { env, encoding: 'utf8' });
+  const { status, stdout, stderr } = spawnSync(resolve('.ci/run'), stages, { env, encoding: 'utf8' });
   const lines = stdout.trimEnd().split('\n');
   return { status, stdout, stderr, commands: lines.filter((line) => line.startsWith('npm ')), total: lines.at(-1) };
 }
