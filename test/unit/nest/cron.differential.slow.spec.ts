@@ -59,9 +59,9 @@ function getNextFiring(cronJob: CronJob, time: number): number {
   return cronJob.nextDate().toMillis();
 }
 
-/** Jest's timeout cannot interrupt a synchronous loop. */
-function interruptIfEndless<T>(work: () => T): T {
-  return runInNewContext('work()', { work }, { timeout: 10_000 }) as T;
+/** Like `fc.assert()`, but fails if `cron` loops forever, which Jest's timeout cannot interrupt. */
+function assertWithTimeout<T>(property: fc.IProperty<T>, parameters: fc.Parameters<T>): void {
+  runInNewContext('check()', { check: () => fc.assert(property, parameters) }, { timeout: 30_000 });
 }
 
 function listUpTo(end: number, from: number, getNext: (time: number) => number | undefined): number[] {
@@ -112,19 +112,20 @@ describe('the ticks of a cron expression', () => {
   it.each(ZONES)('are the times at which `cron` fires, away from daylight saving changes, in %j', (zone) => {
     // The clock skips the only tick of that day.
     const examples: [string, number][] = zone.timeZone === 'Australia/Sydney' ? [['30 2 4 10 *', 0]] : [];
-    fc.assert(
+    assertWithTimeout(
       fc.property(expressions, fc.integer({ min: 0, max: 365 * DAY }), (expression, offset) => {
         const cronJob = createCronJob(expression, zone);
-        const schedules = getSchedules(cronJob, expression, zone);
-        const getOffset = (time: number) => schedules[0]!.offsetAt!(time);
+        const declared = createCronSchedule(expression, zone);
+        const getOffset = (time: number) => declared.offsetAt!(time);
         const isAwayFromChange = (time: number) => getOffset(time - 4 * HOUR) === getOffset(time + 4 * HOUR);
         let time = toInstant('01-01T00:00') + offset;
         for (let count = 0; count < 3; count++) {
           // The `cron` of `@nestjs/schedule` 4 can miss a tick in a change. It then fires much later, or never returns.
-          if (IS_NESTJS_10) fc.pre(isAwayFromChange(schedules[0]!.nextDue(time + 1) ?? time));
-          const firing = interruptIfEndless(() => getNextFiring(cronJob, time));
+          if (IS_NESTJS_10) fc.pre(isAwayFromChange(declared.nextDue(time + 1) ?? time));
+          const firing = getNextFiring(cronJob, time);
           fc.pre(isAwayFromChange(time) && isAwayFromChange(firing));
-          for (const { nextDue, lastDue } of schedules) {
+          // Reading the mounted schedule also asks `cron` for its next firing.
+          for (const { nextDue, lastDue } of [getCronJobSchedule(cronJob), declared]) {
             expect(nextDue(time + 1)).toBe(firing);
             expect(lastDue(firing)).toBe(firing);
             if (count > 0) expect(lastDue(firing - 1)).toBe(time);
