@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { type LockBackend, Locker } from '../../../lib/core/index.js';
 import { redis } from '../../../lib/backends/redis/index.js';
+import { getSlotKey } from '../../../lib/core/operations/record-keys.js';
 import { monitorRedis } from '../../support/clients/monitor-redis.js';
 import { ADMIN, type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
@@ -80,6 +81,12 @@ describe('redis with minReplicas', () => {
     } finally {
       await Promise.all([first.close?.(), second.close?.()]);
     }
+  });
+
+  it('writes a heartbeat without waiting for a replica', async () => {
+    await locker.ping();
+    replica.signal('SIGSTOP');
+    expect(await locker.backend.marks!.replace(getSlotKey(99), undefined, '{}', 1_000)).toBe(true);
   });
 
   it("does not report a claim from another process's write that is not replicated", async () => {

@@ -40,6 +40,11 @@ describe('the call of a `credentials` function', () => {
   it.each<unknown>([
     new Error(`Unexpected token in "${SECRET}"`),
     Object.assign(new Error('denied'), { code: SECRET, name: SECRET }),
+    {
+      get code(): never {
+        throw new Error(SECRET);
+      },
+    },
     SECRET,
     undefined,
   ])('omits what the function throws (%#)', async (thrown) => {
