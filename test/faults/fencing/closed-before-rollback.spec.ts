@@ -49,7 +49,7 @@ async function queueCall(client: OpenClient, events: EventEmitter): Promise<stri
   return await fencedTransaction(client.transactions, lease, () => client.write(2, 0)).then(() => 'committed', String);
 }
 
-describe.each(halfInQuickRun(0, listClients('postgres')))('with %s', (name) => {
+describe.each(halfInQuickRun(1, listClients('postgres')))('with %s', (name) => {
   const getClient = useClient(name);
 
   it('the next call gets a working connection after a paused method has thrown', async () => {

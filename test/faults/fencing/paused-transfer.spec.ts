@@ -15,7 +15,10 @@ const LOST = { failed: 'lost', completed: false, hasCause: true };
 /** The client's own error. Once COMMIT is sent, the library cannot say that nothing was written. */
 const OTHERWISE = { failed: 'otherwise' };
 
+/** In a quick run, each client takes the next case. The second database starts in the middle, so that every case runs. */
 const CASES = [
+  { title: 'the process survives the idle timeout while it is running', method: 'fenced', step: 'idle', error: {} },
+  { title: 'control: without fencing, a pause corrupts the sum', method: 'unfenced', step: 'after reading', error: {} },
   ...[
     // The timeouts are not set yet, so the connection survives and the check runs.
     { step: 'at the start', error: { failed: 'stale' } },
@@ -23,8 +26,6 @@ const CASES = [
     { step: 'after writing', error: LOST },
     { step: 'before COMMIT', error: OTHERWISE },
   ].map((pause) => ({ ...pause, title: `the sum holds if the holder is paused ${pause.step}`, method: 'fenced' })),
-  { title: 'the process survives the idle timeout while it is running', method: 'fenced', step: 'idle', error: {} },
-  { title: 'control: without fencing, a pause corrupts the sum', method: 'unfenced', step: 'after reading', error: {} },
 ];
 
 let redis: Server;
@@ -79,27 +80,29 @@ describe.each(ENGINES)('a transfer on %s', (engine) => {
       await client.close();
     });
 
-    it.each(oneInQuickRun(index + ENGINES.indexOf(engine), CASES))('$title', ({ method, step, error }) =>
-      retryOnStall(async () => {
-        await bank.query('UPDATE accounts SET balance = 100');
-        await expectWithinLease({ method, step }, 'pausing');
-        const startedAt = now();
-        await locker.using(['account:1', 'account:3'], { wait: '20s' }, (leases) =>
-          fencedTransaction(client.transactions, leases, async () => {
-            const [from, to] = [await client.read(1), await client.read(3)];
-            await client.write(1, from - 80);
-            await client.write(3, to + 80);
-          }),
-        );
-        const takeover = periodSince(startedAt);
-        holder.kill('SIGCONT');
-        expect(await holder.receive()).toMatchObject({ failed: expect.any(String), ...error });
-        expect(await bank.balances()).toEqual(method === 'fenced' ? [20, 100, 180] : [20, 180, 180]);
-        if (step !== 'idle') assertInTime('The next holder', takeover, LEASE_MS + 1_000);
+    it.each(oneInQuickRun(index + (ENGINES.indexOf(engine) * CASES.length) / 2, CASES))(
+      '$title',
+      ({ method, step, error }) =>
+        retryOnStall(async () => {
+          await bank.query('UPDATE accounts SET balance = 100');
+          await expectWithinLease({ method, step }, 'pausing');
+          const startedAt = now();
+          await locker.using(['account:1', 'account:3'], { wait: '20s' }, (leases) =>
+            fencedTransaction(client.transactions, leases, async () => {
+              const [from, to] = [await client.read(1), await client.read(3)];
+              await client.write(1, from - 80);
+              await client.write(3, to + 80);
+            }),
+          );
+          const takeover = periodSince(startedAt);
+          holder.kill('SIGCONT');
+          expect(await holder.receive()).toMatchObject({ failed: expect.any(String), ...error });
+          expect(await bank.balances()).toEqual(method === 'fenced' ? [20, 100, 180] : [20, 180, 180]);
+          if (step !== 'idle') assertInTime('The next holder', takeover, LEASE_MS + 1_000);
 
-        // The holder's pool of one connection still works.
-        await expectWithinLease({ method: 'fenced' }, 'committed');
-      }),
+          // The holder's pool of one connection still works.
+          await expectWithinLease({ method: 'fenced' }, 'committed');
+        }),
     );
   });
 });

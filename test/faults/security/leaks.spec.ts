@@ -11,7 +11,7 @@ import {
 } from '../../support/security/dedicated-backends.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 
-/** For a longer run: `LOCKED_LEAK_CYCLES=100000 npx jest test/faults/security/leaks`. */
+/** For a longer run on every backend: `LOCKED_ALL_ROUNDS=1 LOCKED_LEAK_CYCLES=100000 npx jest test/faults/security/leaks`. */
 const CYCLES = Number(process.env['LOCKED_LEAK_CYCLES'] ?? rounds('leakCycles'));
 /** 1 MB in 100,000 cycles. */
 const MAX_BYTES_PER_CYCLE = 1024 ** 2 / 100_000;

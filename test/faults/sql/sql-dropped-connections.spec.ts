@@ -7,7 +7,7 @@ import { Locker, type LockerOptions } from '../../../lib/core/index.js';
 import { systemClock } from '../../../lib/core/time/clock.js';
 import { type Engine, SqlFixture } from '../../support/fixtures/sql.fixture.js';
 import type { Toxic } from '../../support/proxy/toxic.js';
-import { oneInQuickRun } from '../../support/rounds.js';
+import { firstInQuickRun } from '../../support/rounds.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 
 const POOL_SIZE = 5;
@@ -43,7 +43,7 @@ class InsertCounter {
   });
 }
 
-const ENGINES = oneInQuickRun<Engine>(1, ['postgres', 'mariadb']);
+const ENGINES = firstInQuickRun<Engine>(['postgres', 'mariadb']);
 
 /** The proxy imitates a NAT that has forgotten its connections: it discards their traffic, but accepts new ones. */
 describe.each(ENGINES)('%s: connections that are dropped silently', (engine) => {

@@ -1,6 +1,5 @@
 import { describeLockedRows } from '../../support/fixtures/describe-locked-rows.js';
 import { createLockTables } from '../../support/fixtures/sql.fixture.js';
-import { firstInQuickRun } from '../../support/rounds.js';
 import { startPgBouncer } from '../../support/servers/pg-bouncer.js';
 import { type SqlServer, startSqlServer } from '../../support/servers/sql-server.js';
 import {
@@ -34,13 +33,11 @@ function whileLocked<T>(statement: string, work: () => Promise<T>): Promise<T> {
   });
 }
 
-describe.each(
-  firstInQuickRun([
-    ['postgres', LOCK_POSTGRES_TABLE],
-    // MariaDB itself ends a wait for a table lock when the socket closes, but not a wait for rows and gaps.
-    ['mariadb', 'SELECT * FROM nestjs_locked FOR UPDATE'],
-  ] as const),
-)('%s', (engine, lockTable) => {
+describe.each([
+  ['postgres', LOCK_POSTGRES_TABLE],
+  // MariaDB itself ends a wait for a table lock when the socket closes, but not a wait for rows and gaps.
+  ['mariadb', 'SELECT * FROM nestjs_locked FOR UPDATE'],
+] as const)('%s', (engine, lockTable) => {
   useServer(engine);
   const createLocker = useLockers();
 

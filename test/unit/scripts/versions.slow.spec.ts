@@ -51,7 +51,7 @@ describe('the specs of a version', () => {
   });
 
   it.each([
-    ['mikro-orm-7', /\blistClients\(/],
+    ['mikro-orm-7', /\blistClients[()]/],
     ['nestjs-11', /\bIS_BEFORE_NESTJS_12\b/],
     ['nestjs-10', /\/nestjs-version\.js/],
   ])('include, for %s, each that contains %s', (name, pattern) => {

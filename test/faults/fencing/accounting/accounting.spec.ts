@@ -2,7 +2,8 @@
 // from mistakes.mjs, and the test compares each call's outcome with what is stored.
 // It also runs calls of a method with `batch`, under the faults in batches/faults.mjs.
 // A quick run has each client on one database, and the batches of three clients.
-// `ACCOUNTING_SEEDS=20 LOCKED_WITH=all npx jest fencing/accounting` runs more seeds, and includes Prisma and MySQL.
+// `LOCKED_ALL_ROUNDS=1 ACCOUNTING_SEEDS=20 LOCKED_WITH=all npx jest fencing/accounting` runs all of them, with more seeds,
+// and includes Prisma and MySQL.
 import {
   divideClients,
   ENGINES,
