@@ -21,6 +21,7 @@ import { deadlineOf } from '../../core/contract/deadline.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { nextPermitAt, permitLimit } from '../../core/backend/permits.js';
 import { YoungMap } from '../../core/util/young-map.js';
+import { checkEnvironment } from './environment.check.js';
 import { MemoryMarks } from './memory.marks.js';
 
 /** Options of {@link memory}. */
@@ -47,13 +48,7 @@ export function memory(options: MemoryOptions = {}): LockBackend {
   if (typeof singleProcess !== 'boolean') throw new LockOptionsError('singleProcess', 'must be true or false.');
   if (clock !== undefined && typeof (clock as Clock | null)?.mono !== 'function')
     throw new LockOptionsError('clock', 'must be a Clock: an object with mono(), wall() and setTimer().');
-  if (process.env['NODE_ENV'] === 'production' && !singleProcess) {
-    throw new LockOptionsError(
-      'backend',
-      'is the memory backend, which does not lock across processes. In production, use a shared backend such as Redis ' +
-        'or PostgreSQL. If the application runs as a single process, use `memory({ singleProcess: true })`.',
-    );
-  }
+  if (!singleProcess) checkEnvironment();
   return new MemoryBackend(clock);
 }
 

@@ -1,6 +1,7 @@
 import { MAX_LEASE_MS, MIN_LEASE_MS } from './deadline.js';
 import { parseDuration } from './duration.js';
 import { LockOptionsError } from './errors.js';
+import { parseNamespace } from './namespace.js';
 import type { HandOver, Settings, UnavailableOption, UsingOptions } from './options.js';
 import {
   assertObject,
@@ -127,13 +128,4 @@ function parseHandOver(value: unknown): Partial<Settings> {
 function parseFallback(name: 'onBusy' | 'onUnavailable', value: unknown): Partial<Settings> {
   if (value === 'throw' || value === 'skip' || typeof value === 'function') return { [name]: value };
   throw new LockOptionsError(name, "must be 'throw', 'skip' or a function.");
-}
-
-function parseNamespace(value: unknown): string {
-  // A ':' would be ambiguous: namespace 'a' with key 'b:c' must differ from namespace 'a:b' with key 'c'.
-  if (typeof value === 'string' && /^[\w.~-]{1,64}$/.test(value)) return value;
-  throw new LockOptionsError(
-    'namespace',
-    "must have 1 to 64 characters, and contain only letters, digits, '.', '_', '~' or '-'.",
-  );
 }

@@ -1,0 +1,25 @@
+import { LockOptionsError } from '../../core/contract/errors.js';
+import { quote } from '../../core/util/record-text.js';
+import { warnOnce } from '../../core/warnings/warn.js';
+
+/** Matches a word, so that a region, quotes or the carriage return of an `.env` file do not hide it. */
+const DEPLOYED_ENVIRONMENT = /(?<![a-z])(?:(?:pre)?prod(?:uction)?|prd|live|staging|stage|stg|uat)(?![a-z])/i;
+
+const ADVICE =
+  'In production, use a shared backend such as Redis or PostgreSQL. ' +
+  'If the application runs as a single process, use `memory({ singleProcess: true })`.';
+
+/** Refuses the memory backend in production, and warns in other environments that probably have several processes. */
+export function checkEnvironment(): void {
+  const environment = process.env['NODE_ENV'] ?? '';
+  if (environment === 'production') {
+    throw new LockOptionsError('backend', `is the memory backend, which does not lock across processes. ${ADVICE}`);
+  }
+
+  if (DEPLOYED_ENVIRONMENT.test(environment)) {
+    warnOnce(
+      'memory-deployed',
+      `NODE_ENV is ${quote(environment)}, but the memory backend does not lock across processes. ${ADVICE}`,
+    );
+  }
+}
