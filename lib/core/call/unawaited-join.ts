@@ -18,6 +18,7 @@ import type { InternalLease } from '../lease/internal-lease.js';
 import { describeCaller } from '../operations/describe-lock.js';
 import { quote } from '../util/record-text.js';
 import { warn } from '../warnings/warn.js';
+import { SubscriberJoinDetector } from './subscriber-join.js';
 
 /** A stack trace costs up to 0.2 ms, so only the first reentrant calls of a method are checked. */
 const CHECKED_CALLS = 100;
@@ -36,6 +37,7 @@ export function markCallUntraceable(): void {
 export class UnawaitedJoinDetector {
   /** By method; -1 after its warning. */
   readonly #checksLeft = new Map<string, number>();
+  readonly #subscriberJoins = new SubscriberJoinDetector();
 
   /**
    * Checks a call that has just started: after one iteration of the event loop, or at its end if that comes first.
@@ -50,6 +52,8 @@ export class UnawaitedJoinDetector {
     // The holder has returned, and its Observable waits for this call.
     if (joined.call.isFromLeftTask && hasJoinedKeptLease(joined)) return result;
     const method = joined.settings.method ?? Function.prototype.toString.call(callback);
+    this.#subscriberJoins.check(joined, method);
+
     const checksLeft = this.#checksLeft.get(method) ?? (this.#checksLeft.size < MAX_METHODS ? CHECKED_CALLS : 0);
     if (checksLeft <= 0) return result;
     this.#checksLeft.set(method, checksLeft - 1);

@@ -12,8 +12,9 @@
  * | the subscriber leaves a running method    | when the source emits or ends   | nothing                              |
  */
 
-import { type Observable, Subject, type Subscriber, takeUntil } from 'rxjs';
+import { finalize, type Observable, Subject, type Subscriber, takeUntil } from 'rxjs';
 import { captureContext } from '../../core/async-context/root-context.js';
+import { markCallEmitting } from '../../core/call/subscriber-join.js';
 import { checkResult } from '../../core/call/unfinished-result.js';
 import { getLeaseScope, runAsFollowUp } from '../../core/lease/current-lease.js';
 import type { LeaseOrSet } from '../metadata/lock.rule.js';
@@ -61,7 +62,8 @@ export class HeldSubscription {
     this.#isMethodRunning = isMethodRunning;
     // Registered before subscribing, so that an unsubscribe also stops a source that emits synchronously.
     this.subscriber.add(() => this.#onUnsubscribe());
-    source.pipe(takeUntil(this.#stop)).subscribe({
+    const markEnded = markCallEmitting();
+    source.pipe(takeUntil(this.#stop), finalize(markEnded)).subscribe({
       next: (value) => this.#onValue(value),
       error: (error: Error) => this.#onError(error),
       complete: () => this.#onComplete(),
