@@ -77,6 +77,7 @@ export class LockExplorer implements OnModuleInit {
         if (locker) {
           checkMode(member, locker);
           warnings.checkMinHold(member, locker);
+          warnings.checkCron(member, locker);
         }
         if (!locker && locks !== undefined) warnings.addReplacedService(member, locks);
         warnings.checkParameters(member, prototype as object);
@@ -88,6 +89,7 @@ export class LockExplorer implements OnModuleInit {
         });
       }
       for (const name of findUnlockedOverrides(prototype)) warnings.addUnlockedOverride(name);
+      warnings.checkInterceptors(prototype);
     }
     warnings.log();
     await checkCaches(wrappers);

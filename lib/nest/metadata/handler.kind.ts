@@ -18,6 +18,7 @@ const CQRS_EVENTS_HANDLER = '__eventsHandler__';
 const GRAPHQL_RESOLVER = 'graphql:resolver_type';
 const GRAPHQL_FIELD = 'graphql:resolve_property';
 const GRAPHQL_REFERENCE = 'graphql:resolve_reference';
+const SQS_HANDLERS = [Symbol.for('SQS_CONSUMER_METHOD'), Symbol.for('SQS_CONSUMER_EVENT_HANDLER')];
 
 /**
  * Metadata keys of methods that NestJS or one of its packages calls without interceptors, with a description for error
@@ -98,6 +99,11 @@ export function sendsOwnResponse(method: object, property: string | symbol, type
   if (!Reflect.hasMetadata(HTTP_METHOD, method) || Reflect.getMetadata(HTTP_PASSTHROUGH, type, property)) return false;
   const routeArguments = Object(Reflect.getMetadata(HTTP_ARGUMENTS, type, property)) as object;
   return Object.keys(routeArguments).some((name) => name.startsWith(RESPONSE_ARGUMENT_PREFIX));
+}
+
+/** Whether the method is a handler of `@ssut/nestjs-sqs`, which calls it without interceptors. */
+export function isSqsHandler(method: object): boolean {
+  return SQS_HANDLERS.some((key) => Reflect.hasMetadata(key, method));
 }
 
 /** Whether the method has `@GrpcStreamMethod`. */

@@ -130,6 +130,11 @@ export class LockRule {
     return this.#options.onLost !== 'return';
   }
 
+  /** Whether the decorator or its preset sets `wait`. */
+  setsWait(locker: Locker): boolean {
+    return (this.#options.wait ?? this.preset?.getTimes(locker).wait) !== undefined;
+  }
+
   /** Runs `callback` under the lock. Resolves to `undefined` if the call was skipped. */
   run(
     locker: Locker,

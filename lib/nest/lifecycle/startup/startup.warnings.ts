@@ -2,12 +2,12 @@ import type { Locker } from '../../../core/locker.js';
 import type { WarningId } from '../../../core/warnings/warning-catalogue.js';
 import { LockInterceptor } from '../../invocation/lock.interceptor.js';
 import { CONTRACT_HANDLER_FIX, listContractRoutes, listInterceptors } from '../../metadata/contract-handler.js';
-import { isGrpcStreamMethod, sendsOwnResponse } from '../../metadata/handler.kind.js';
-import type { LockedMember } from '../../metadata/lock.metadata.js';
+import { isGrpcStreamMethod, isSqsHandler, sendsOwnResponse } from '../../metadata/handler.kind.js';
+import { getLockedMethods, type LockedMember } from '../../metadata/lock.metadata.js';
 import { withDecoratorContext } from '../../decorators/option-errors.js';
 import { receivesObservable } from '../../results/declared-result.js';
 import { describeReplacement } from '../../service/lock.service.js';
-import { getShortestInterval } from '../../schedule/method.schedule.js';
+import { getDeclaredTimer, getShortestInterval } from '../../schedule/method.schedule.js';
 import { logWarning } from '../../service/log-warning.js';
 
 /**
@@ -29,6 +29,8 @@ export class StartupWarnings {
   readonly #withEarlyReply = new Set<string>();
   readonly #unprotectedHandlers = new Set<string>();
   readonly #withPresetWait = new Set<string>();
+  readonly #repeatedCronJobs = new Set<string>();
+  readonly #withoutInterceptors = new Set<string>();
 
   /** Only a warning, because a test may mock LockService as long as it calls no locked method. */
   addReplacedService({ name }: LockedMember, locks: unknown): void {
@@ -50,6 +52,29 @@ export class StartupWarnings {
     const intervalMs = getShortestInterval(method);
     if (intervalMs !== undefined && minHoldMs > MAX_MIN_HOLD_RATIO * intervalMs) {
       this.#withLongMinHold.add(`${name} (minHold ${String(minHoldMs)} ms, a run every ${String(intervalMs)} ms)`);
+    }
+  }
+
+  /** Records a `@Cron` method that waits until another instance has run the same tick, and then runs it again. */
+  checkCron({ name, method, rule }: LockedMember, locker: Locker): void {
+    const timer = getDeclaredTimer(method);
+    if (timer?.kind !== 'cron' || timer.isReplaced) return;
+    if (rule.job || rule.mode !== 'exclusive' || rule.setsWait(locker)) return;
+
+    const { waitMs, minHoldMs } = rule.getSettings(locker);
+    if (waitMs > minHoldMs) this.#repeatedCronJobs.add(name);
+  }
+
+  /**
+   * Records `@UseLock` on an SQS handler, or on a class without handlers. Any metadata may mark the handler of a package
+   * that does run interceptors.
+   */
+  checkInterceptors(prototype: unknown): void {
+    const members = [...getLockedMethods(prototype)].filter(({ rule }) => rule.decorator === '@UseLock');
+    const hasHandlers = members.some(({ method }) => Reflect.getMetadataKeys(method).length > 0);
+
+    for (const { name, method } of members) {
+      if (!hasHandlers || isSqsHandler(method)) this.#withoutInterceptors.add(name);
     }
   }
 
@@ -84,6 +109,17 @@ export class StartupWarnings {
         'can hide a call of `super` from this check. That call takes the lock, and a second @Locked would stop a job with ' +
         "`once: 'tick'`. To end this warning then, move the other decorator to the base method.",
       'module-unlocked-override',
+    );
+    logMethods(
+      this.#withoutInterceptors,
+      'These methods run without the lock of their @UseLock, because they are called without interceptors:',
+      'Remove @UseLock, and put @Locked on each method.',
+      'module-no-interceptors',
+    );
+    logMethods(
+      this.#repeatedCronJobs,
+      'These @Cron methods wait for their lock, so every instance runs them, one after the other:',
+      "To run each tick on one instance, set `once: 'tick'`, and remove any `onBusy`. If every instance is meant to run them, set `wait` on the decorator.",
     );
     logMethods(
       this.#withLongMinHold,
