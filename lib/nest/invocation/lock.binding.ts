@@ -3,6 +3,7 @@ import type { Locker } from '../../core/locker.js';
 import { LockNotBoundError } from '../../core/contract/errors.js';
 import { getLocker, LockService, describeReplacement, getTransactionRunner } from '../service/lock.service.js';
 import type { TransactionRunner } from '../service/lock.transactions.js';
+import { findCopies } from './copied-instances.js';
 
 /**
  * The property that holds an instance's LockService. NestJS prints the symbol's description when it cannot inject the
@@ -30,13 +31,30 @@ export function getBoundLockService(instance: object): unknown {
   return (instance as BoundInstance)[LOCK_SERVICE];
 }
 
+/** Caches the search, because an original is called as often as its copy. */
+const servicesOfOriginals = new WeakMap<object, unknown>();
+
+function findLockService(instance: unknown): unknown {
+  if (instance === undefined || instance === null) return undefined;
+  return getBoundLockService(instance) ?? servicesOfOriginals.get(instance) ?? findLockServiceOfCopy(instance);
+}
+
+/** Returns `undefined` unless all possible copies have the same LockService. */
+function findLockServiceOfCopy(original: object): unknown {
+  const [locks, ...others] = new Set(findCopies(original).map(getBoundLockService));
+  if (locks === undefined || others.length > 0) return undefined;
+
+  servicesOfOriginals.set(original, locks);
+  return locks;
+}
+
 /**
  * Returns the Locker for a `@Locked` method of this instance.
  *
  * @throws LockNotBoundError if the instance has no usable LockService. The method must never run without its lock.
  */
 export function getBoundLocker(instance: unknown, backendName: string, method: string): Locker {
-  const locks = instance === undefined || instance === null ? undefined : getBoundLockService(instance);
+  const locks = findLockService(instance);
   const locker = getLocker(locks, backendName, method);
   if (locker) return locker;
   throw notBoundError(locks, method);
@@ -44,7 +62,7 @@ export function getBoundLocker(instance: unknown, backendName: string, method: s
 
 /** Warns if the method is called inside an open transaction. The instance must already have a LockService. */
 export function warnIfInTransaction(instance: unknown, method: string, isReentrant: () => boolean): void {
-  getTransactionRunner(getBoundLockService(Object(instance) as object))?.warnIfInTransaction?.(method, isReentrant);
+  getTransactionRunner(findLockService(instance))?.warnIfInTransaction?.(method, isReentrant);
 }
 
 /**
@@ -53,7 +71,7 @@ export function warnIfInTransaction(instance: unknown, method: string, isReentra
  * @throws LockNotBoundError if there is none. The method must never run without its transaction.
  */
 export function getBoundTransactionRunner(instance: unknown, method: string): TransactionRunner {
-  const locks = instance === undefined || instance === null ? undefined : getBoundLockService(instance);
+  const locks = findLockService(instance);
   const transactions = getTransactionRunner(locks);
   if (transactions) return transactions;
   throw notBoundError(locks, method);
@@ -63,7 +81,9 @@ function notBoundError(locks: unknown, method: string): LockNotBoundError {
   return new LockNotBoundError(
     locks === undefined
       ? `${method} is @Locked, but its instance was not created by a NestJS application that imports LockModule.forRoot(), or its constructor is still running. ` +
-          "Inject the instance, and move calls from its constructor to onModuleInit(). In a test, call bindLocks(instance) from 'nestjs-locked/testing'."
+          'Inject the instance, and move calls from its constructor to onModuleInit(). ' +
+          'If the class uses forwardRef(), NestJS has copied the instance, so create its callbacks in onModuleInit() too. ' +
+          "In a test, call bindLocks(instance) from 'nestjs-locked/testing'."
       : `${method} is @Locked, but LockService was replaced by ${describeReplacement(locks)}`,
   );
 }

@@ -1,5 +1,6 @@
 import type { OnModuleInit, Provider } from '@nestjs/common';
 import { DiscoveryService, ModulesContainer } from '@nestjs/core';
+import { registerCopiedProviders } from '../invocation/copied-instances.js';
 import { LockerRegistry } from '../service/locker.registry.js';
 import { ShutdownSequence } from './shutdown/shutdown.sequence.js';
 
@@ -10,6 +11,7 @@ export class ApplicationLocks implements OnModuleInit {
 
   constructor(modules: ModulesContainer) {
     this.shutdown = new ShutdownSequence(new DiscoveryService(modules));
+    registerCopiedProviders(modules);
   }
 
   onModuleInit(): void {

@@ -10,9 +10,9 @@
 
 import { type InjectionToken, type Provider, Scope } from '@nestjs/common';
 import { ModulesContainer } from '@nestjs/core';
+import { listDependencies, type ProviderWrapper, usesForwardRef } from '../metadata/provider-graph.js';
 import { logWarning } from '../service/log-warning.js';
 import { LOCKERS } from '../service/open-lockers.js';
-import { listDependencies, type ProviderWrapper, usesForwardRef } from './provider-graph.js';
 
 /** Returns a provider that checks its own import of LockModule. It does not wait for the options. */
 export function provideCycleCheck(optionsToken: InjectionToken): Provider {
@@ -28,7 +28,12 @@ export function provideCycleCheck(optionsToken: InjectionToken): Provider {
     if (detectsLongCycles(options)) void waitForFailure([options, ...paths.flat()]).then(() => report(message));
     else report(message);
   };
-  return { provide: checkToken, useFactory: check, inject: [ModulesContainer] };
+  const useFactory = (modules: ModulesContainer): object => {
+    check(modules);
+    // An application's explorer may expect every singleton to have an instance.
+    return {};
+  };
+  return { provide: checkToken, useFactory, inject: [ModulesContainer] };
 }
 
 /** Returns the shortest path from the options to each provider that injects a LockService of their module. */

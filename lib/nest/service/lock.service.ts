@@ -1,5 +1,5 @@
 import type { Locker } from '../../core/locker.js';
-import { LockOptionsError } from '../../core/contract/errors.js';
+import { LockOptionsError, LockUsageError } from '../../core/contract/errors.js';
 import type { JobWork } from '../../core/recipes/once/pending-ticks.js';
 import type { CronJobLike } from '../schedule/cron-job.js';
 import { runJob, type RunJobOptions } from '../schedule/job-table.js';
@@ -140,7 +140,13 @@ export class LockService {
   readonly runJob: (key: string, options?: RunJobOptions) => Promise<void>;
 
   /** @internal Created by LockModule. */
-  constructor(lockers: Lockers, name: string = DEFAULT_BACKEND, transactions?: TransactionRunner) {
+  constructor(lockers: Lockers | undefined, name: string = DEFAULT_BACKEND, transactions?: TransactionRunner) {
+    if (!lockers) {
+      throw new LockUsageError(
+        'Remove LockService from `providers`, and do not create it with `new`. It comes from LockModule.forRoot(), or from provideFakeLocks() in a test.',
+      );
+    }
+
     this.#lockers = lockers;
     this.#transactions = transactions;
     this.name = name;

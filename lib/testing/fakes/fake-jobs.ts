@@ -2,6 +2,7 @@ import type { Provider } from '@nestjs/common';
 import { DiscoveryService, ModulesContainer } from '@nestjs/core';
 import type { Locker } from '../../core/locker.js';
 import { getLockedMethods } from '../../nest/metadata/lock.metadata.js';
+import { registerCopiedProviders } from '../../nest/invocation/copied-instances.js';
 import { callWithAction } from '../../nest/invocation/job.method.js';
 import { separateEventHandlers } from '../../nest/lifecycle/event-dispatchers.js';
 import { discoverInstances } from '../../nest/lifecycle/instances.js';
@@ -28,6 +29,7 @@ export function discoverJobs(lockers: readonly Locker[], bound: ReadonlySet<obje
     useFactory: (modules: ModulesContainer) => {
       const service = new DiscoveryService(modules);
       discovery = service;
+      registerCopiedProviders(modules);
       return { onModuleInit: () => separateEventHandlers(service) };
     },
   };

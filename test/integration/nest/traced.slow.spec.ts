@@ -4,7 +4,7 @@ import { tracing } from './tracing.js';
 
 const SPECS = [
   ...['scopes', 'keys', '../fencing/clients/typeorm/locked-method', 'reentrancy', 'use-lock', 'timeouts'],
-  ...['errors', 'graphql', 'hybrid', 'schedule', 'oversell', 'cron-fleet.slow'],
+  ...['errors', 'graphql', 'hybrid', 'schedule', 'oversell', 'cron-fleet.slow', 'forward-ref'],
 ];
 
 useInstrument(tracing);

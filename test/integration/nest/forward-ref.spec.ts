@@ -1,0 +1,109 @@
+// NestJS provides a copy of an instance whose class uses forwardRef(), but callbacks from the constructor call the original.
+
+import { EventEmitter } from 'node:events';
+import { forwardRef, Inject, Injectable, type INestApplicationContext, type Provider } from '@nestjs/common';
+import { Test } from '@nestjs/testing';
+import { Locked, LockModule } from 'nestjs-locked';
+import { provideFakeLocks } from 'nestjs-locked/testing';
+import { boot, callWhileHeldAndFree, getResultOrCode } from '../../support/nest/application.js';
+
+describe('a service whose constructor uses forwardRef()', () => {
+  const LOCKED = ['LOCK_BUSY', 'paid'];
+  /** Shared by all applications. */
+  const events = new EventEmitter();
+  const applications: INestApplicationContext[] = [];
+
+  @Injectable()
+  class Payments {
+    constructor(@Inject(forwardRef(() => Orders)) readonly orders: unknown) {}
+  }
+
+  @Injectable()
+  class Orders {
+    readonly onPaid = () => this.pay();
+
+    constructor(
+      @Inject(forwardRef(() => Payments)) readonly payments: unknown,
+      @Inject(EventEmitter) readonly emitter: EventEmitter,
+    ) {
+      emitter.on('paid', (reply: (result: unknown) => void) => reply(this.pay()));
+      emitter.emit('constructed', this.onPaid);
+    }
+
+    @Locked('order', { wait: 0 })
+    pay(): Promise<string> {
+      return Promise.resolve('paid');
+    }
+  }
+
+  const common = [Orders, { provide: EventEmitter, useValue: events }];
+
+  async function start(payments: Provider = Payments): Promise<INestApplicationContext> {
+    const app = await boot({ providers: [...common, payments] });
+    applications.push(app);
+    return app;
+  }
+
+  const callArrow = (app: INestApplicationContext) => callWhileHeldAndFree(app, 'order', app.get(Orders).onPaid);
+
+  afterEach(async () => {
+    events.removeAllListeners();
+    await Promise.all(applications.splice(0).map((app) => app.close()));
+  });
+
+  it('locks in an arrow property', async () => {
+    expect(await callArrow(await start())).toEqual(LOCKED);
+  });
+
+  it('locks in a listener that the constructor has added', async () => {
+    const emit = () => new Promise((resolve) => events.emit('paid', resolve));
+    expect(await callWhileHeldAndFree(await start(), 'order', emit)).toEqual(LOCKED);
+  });
+
+  it.each([
+    ['LockModule', () => ({ imports: [LockModule.forRoot({ backend: 'memory:' })], providers: [...common, Payments] })],
+    ['fake locks', () => ({ providers: [...common, Payments, ...provideFakeLocks().providers] })],
+  ])('locks in a testing module with %s, without init()', async (_, createMetadata) => {
+    const app = await Test.createTestingModule(createMetadata()).compile();
+    applications.push(app);
+    expect(await callArrow(app)).toEqual(LOCKED);
+  });
+
+  it('locks in its own application if two are running', async () => {
+    const first = await start();
+    const second = await start();
+    expect(await callArrow(first)).toEqual(LOCKED);
+    expect(await callArrow(second)).toEqual(LOCKED);
+  });
+
+  it.each<[string, (running: INestApplicationContext) => Provider]>([
+    ['its own dependency', () => Payments],
+    ['a dependency from that application', (running) => ({ provide: Payments, useValue: running.get(Payments) })],
+    ['the same, from a factory', (running) => ({ provide: Payments, useFactory: () => running.get(Payments) })],
+  ])('does not lock in a running application while another starts with %s', async (_, providePayments) => {
+    const running = await start();
+    let result: unknown;
+    events.once('constructed', (onPaid: () => unknown) => (result = getResultOrCode(onPaid)));
+    await start(providePayments(running));
+    expect(await result).toBe('LOCK_NOT_BOUND');
+  });
+
+  it('does not lock in another application after its own has closed', async () => {
+    const closed = await boot({ providers: [...common, Payments] });
+    const { onPaid } = closed.get(Orders);
+    await closed.close();
+    await start();
+    expect(await getResultOrCode(onPaid)).toBe('LOCK_SHUTDOWN');
+  });
+
+  it('does not bind an instance from `new`', async () => {
+    await start();
+    expect(await getResultOrCode(new Orders(new Payments(undefined), events).onPaid)).toBe('LOCK_NOT_BOUND');
+  });
+
+  it('names forwardRef() if no dependency identifies its application', async () => {
+    const app = await start({ provide: Payments, useValue: {} });
+    await expect(app.get(Orders).onPaid()).rejects.toThrow(/forwardRef\(\).*onModuleInit\(\)/);
+    expect(await callWhileHeldAndFree(app, 'order', () => app.get(Orders).pay())).toEqual(LOCKED);
+  });
+});
