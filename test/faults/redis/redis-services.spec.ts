@@ -139,6 +139,11 @@ describe('Sentinels', () => {
     expect(`${String((error as Error).stack)} ${String((error as Error).cause)}`).not.toContain('canary-secret');
   });
 
+  it.each(['', '/1'])('are not mistaken for a server in redis://sentinel%s', async (database) => {
+    const error = await getStartupError({ url: `redis://:${password}@${sentinel.host}:${sentinel.port}${database}` });
+    expect(error).toMatchObject({ message: expect.stringContaining('redis+sentinel://'), transient: false });
+  });
+
   it('after their outage, the server does not receive the requests that failed in the meantime', async () => {
     const locks = new Locker(redis({ connection: connection() }));
     await locks.using('before', () => undefined);
