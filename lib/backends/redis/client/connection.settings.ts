@@ -17,6 +17,12 @@ const CONNECTION_SETTINGS: RedisOptions = {
   sentinelRetryStrategy: (attempt) => (attempt < 3 ? reconnectDelayMs(attempt) : null),
 };
 
+/**
+ * Before maintenance, Redis Cloud names a new node in a MOVING notice. ioredis 6.2 moves there, and never returns to the
+ * configured address, even if that node dies. Without the notices, it reconnects when the old node closes the connection.
+ */
+export const WITHOUT_MAINTENANCE_NOTICES = { maintNotifications: 'disabled' } as const;
+
 /** The results of `reconnectOnError` that make ioredis reconnect. */
 const RECONNECT = { andReject: 1, andResend: 2 } as const;
 
@@ -33,6 +39,7 @@ export function getClientOptions(options: RedisOptions, timeoutMs: number, onRea
   // A failover closes new connections during their handshake. Without a ready check, ioredis 5 would take the failure
   // of its CLIENT SETINFO for the end of the handshake, report a closed connection as ready, and never reconnect.
   const mustSkipClientInfo = Boolean(options.sentinels) && options.enableReadyCheck === false;
+  const { maintNotifications } = options as { readonly maintNotifications?: string };
   return {
     ...CONNECTION_SETTINGS,
     connectTimeout: timeoutMs,
@@ -40,6 +47,7 @@ export function getClientOptions(options: RedisOptions, timeoutMs: number, onRea
     socketTimeout: timeoutMs,
     reconnectOnError: reconnectIfReadOnly(RESEND_SHARE * TIMEOUT_SHARES.redisReply * timeoutMs, onReadOnly),
     ...options,
+    ...(!maintNotifications && WITHOUT_MAINTENANCE_NOTICES),
     ...(mustSkipClientInfo && { disableClientInfo: true }),
     sentinelCommandTimeout: options.sentinelCommandTimeout ?? sentinelTimeoutMs,
     // The detector reacts too late to protect locks. On ioredis 5, it crashes the process if a Sentinel hangs or

@@ -17,6 +17,7 @@ import { systemClock } from '../../../core/time/clock.js';
 import { sleep } from '../../../core/time/retry.js';
 import { addInterceptor } from '../../../core/util/intercept.js';
 import type { ClientSource, Ioredis } from './client.source.js';
+import { WITHOUT_MAINTENANCE_NOTICES } from './connection.settings.js';
 import { patchSocket } from './ioredis.workarounds.js';
 
 /** The private members of a client of ioredis 5 and 6 that this file uses. */
@@ -75,7 +76,9 @@ export function withCredentials(
 function withPassword(ioredis: Ioredis, password: string): Ioredis {
   class RedisWithPassword extends ioredis.Redis {
     constructor(options: RedisOptions) {
-      super({ ...options, password });
+      // This overrides the user's setting. To follow a notice, ioredis adopts the connector of a temporary client, which
+      // would keep giving the credentials to that client. The nodes of a cluster never follow notices.
+      super({ ...options, ...WITHOUT_MAINTENANCE_NOTICES, password });
     }
   }
   class ClusterWithPassword extends ioredis.Cluster {
