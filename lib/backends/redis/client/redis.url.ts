@@ -3,6 +3,7 @@ import type { RedisOptions } from 'ioredis';
 import { LockOptionsError } from '../../../core/contract/errors.js';
 import { warnIfCredentialsAreAmbiguous, decodeUrlPart, parseHostAndPort } from '../../../core/backend/url-parts.js';
 import { readUrlTlsFiles, TLS_FILE_PARAMETERS } from '../../../core/backend/url-tls-files.js';
+import { explainInvalidUrl } from './address.mistakes.js';
 import { getClusterTls } from './cluster.tls.js';
 import { CLUSTER_SETTINGS, getClientOptions } from './connection.settings.js';
 import { applyWorkarounds } from './ioredis.workarounds.js';
@@ -82,6 +83,12 @@ export function parseRedisUrl(text: string, { Redis, Cluster }: Ioredis, connect
   };
 }
 
+/** Returns the hosts of a URL that `parseRedisUrl()` has accepted. */
+export function getUrlHosts(url: string): string[] {
+  const { hosts = '' } = URL_PATTERN.exec(url.trim())?.groups ?? {};
+  return hosts.split(',').map((node) => parseNode(url, node, 6379).host);
+}
+
 function parseQuery(url: string, query: string | undefined, hasTlsScheme: boolean): URLSearchParams {
   const pairs = query ? query.split('&') : [];
   const isFile = (pair: string): boolean => TLS_FILE_PARAMETERS.some((name) => pair.startsWith(`${name}=`));
@@ -131,5 +138,5 @@ function createUrlError(url: string, problem: string): LockOptionsError {
     ? 'The password or user name seems to contain a special character. Percent-encode it, for example with ' +
       'encodeURIComponent(): write %40 for @, %2F for /, %23 for # and %3F for ?.'
     : `Supported formats: ${URL_FORMATS}.`;
-  return new LockOptionsError('url', `${problem}. ${advice}`);
+  return new LockOptionsError('url', `${problem}. ${explainInvalidUrl(url) ?? advice}`);
 }

@@ -3,6 +3,7 @@ import type { OnWarning } from '../../../core/backend/backend-warnings.js';
 import { getNodeRedisAddress, type RedisAddress, toRedisAddress } from '../../../core/backend/redis-address.js';
 import { warnAboutKeyPrefix } from './node-redis.client.js';
 import type { RedisTarget } from './redis.target.js';
+import { warnAboutInvalidSetting } from './setting.warnings.js';
 import { getTargetAddress } from './target.address.js';
 
 /** An address in `connection` that ioredis does not read. */
@@ -30,17 +31,50 @@ export function warnAboutTarget(target: RedisTarget, onWarning: OnWarning): void
         'failover.',
     );
   }
-  if (url === undefined && connection) warnAboutIgnoredAddress(connection, onWarning);
+  if (client !== undefined) return;
+
+  // ioredis gets a copy, which lacks inherited properties such as the `host` of a URL object.
+  const options: RedisOptions = { ...(connection as object) };
+  const ignored = url === undefined && connection && !hasAddress(options) ? findIgnoredAddress(connection) : undefined;
+  if (ignored) {
+    warnAboutIgnoredAddress(ignored, onWarning);
+    return;
+  }
+
+  if (url === undefined) warnAboutEmptyAddress(target, options, onWarning);
+  warnAboutInvalidSetting(url, options, onWarning);
+}
+
+function hasAddress({ host, path, sentinels, Connector }: RedisOptions): boolean {
+  return [host, path, sentinels, Connector].some(Boolean);
+}
+
+function warnAboutEmptyAddress(target: RedisTarget, options: RedisOptions, onWarning: OnWarning): void {
+  const option = findEmptyAddress(target, options);
+  if (option === undefined) return;
+  onWarning(
+    'redis-connection-default',
+    `The Redis option \`${option}\` has no value, so the backend looks for the server on localhost. ` +
+      'If the value comes from an environment variable, set that variable. If you mean localhost, name it.',
+  );
+}
+
+/** An option that is present but empty suggests a variable that is not set. Leaving it out is taken as deliberate. */
+function findEmptyAddress(target: RedisTarget, options: RedisOptions): string | undefined {
+  if (options.sentinels) {
+    const index = options.sentinels.findIndex((node) => Object.hasOwn(node, 'host') && !node.host);
+    return index === -1 ? undefined : `connection.sentinels[${String(index)}].host`;
+  }
+
+  if (hasAddress(options) || options.tls?.host) return undefined;
+  if ('url' in target) return 'url';
+  if (!Reflect.get(target, 'connection')) return 'connection';
+  const name = ['host', 'path', 'sentinels', 'url'].find((name) => name in options);
+  return name && `connection.${name}`;
 }
 
 /** ioredis connects to localhost if its options have no address. That can work by accident, so this only warns. */
-function warnAboutIgnoredAddress(connection: unknown, onWarning: OnWarning): void {
-  // ioredis gets a copy, which lacks inherited properties such as the `host` of a URL object.
-  const options: RedisOptions = { ...(connection as object) };
-  const hasAddress = [options.host, options.path, options.sentinels, options.Connector].some(Boolean);
-  const ignored = hasAddress ? undefined : findIgnoredAddress(connection);
-  if (!ignored) return;
-  const { form, advice, address } = ignored;
+function warnAboutIgnoredAddress({ form, advice, address }: IgnoredAddress, onWarning: OnWarning): void {
   const fallback = toRedisAddress({});
   const isDefault = address?.server === fallback.server && address.database === fallback.database;
   const problem = `The Redis option \`connection\` ${form}, which is ignored, so locks are kept on localhost.`;

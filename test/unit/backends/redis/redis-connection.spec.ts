@@ -175,6 +175,85 @@ describe.each<[string, (target: RedisTarget, onWarning: (message: string) => voi
     expect(getWarningIds(target)).toEqual([]);
   });
 
+  function expectWarning(target: object, id: string, text: string): void {
+    expect(getWarningIds(target)).toEqual([id]);
+    const onWarning = jest.fn();
+    createBackend(target as RedisTarget, onWarning);
+    expect(onWarning).toHaveBeenCalledWith(expect.stringContaining(text));
+  }
+
+  const withSentinel = (node: object): object => ({ ...SENTINEL, sentinels: [...SENTINEL.sentinels, node] });
+
+  it.each<[object, string]>([
+    [{ connection: { host: undefined, password: 'canary' } }, 'connection.host'],
+    [{ connection: { host: null } }, 'connection.host'],
+    [{ connection: { host: '', port: 7000 } }, 'connection.host'],
+    [{ connection: { path: undefined } }, 'connection.path'],
+    [{ connection: { url: undefined } }, 'connection.url'],
+    [{ connection: { sentinels: undefined, name: 'shop' } }, 'connection.sentinels'],
+    [{ connection: withSentinel({ host: undefined }) }, 'connection.sentinels[1].host'],
+    [{ connection: withSentinel({ host: '' }) }, 'connection.sentinels[1].host'],
+    [{ url: undefined, connection: { tls: {} } }, 'url'],
+    [{ connection: null }, 'connection'],
+    [{ connection: '' }, 'connection'],
+  ])('%p names the empty `%s`', (target, option) => {
+    expectWarning(target, 'redis-connection-default', `\`${option}\` has no value`);
+  });
+
+  it.each<[object, string, string]>([
+    [{ host: 'cache', port: 'tcp://10.0.0.1:6379' }, 'port', 'Kubernetes'],
+    [{ host: 'cache', port: NaN }, 'port', 'Kubernetes'],
+    [{ host: 'cache', port: 0 }, 'port', 'from 1 to 65535'],
+    [{ host: 'cache', port: 65_536 }, 'port', 'from 1 to 65535'],
+    [{ host: 'cache', port: 'redis://:canary@cache' }, 'port', 'from 1 to 65535'],
+    [{ host: '$(REDIS_HOST)' }, 'host', 'not expanded'],
+    [{ host: '$REDIS_HOST' }, 'host', 'not expanded'],
+    [{ host: 'undefined' }, 'host', 'not set'],
+    [{ host: 'redis://:$canary@cache:6379' }, 'host', 'as `url`'],
+    [{ host: 'cache:6379' }, 'host', 'only a name or an IP address'],
+    [{ host: 'canary@cache' }, 'host', 'only a name or an IP address'],
+    [{ host: '"cache"' }, 'host', 'only a name or an IP address'],
+    [{ host: 'cache\r' }, 'host', 'only a name or an IP address'],
+    [{ host: 'cache', tls: 'false' }, 'tls', 'turns TLS on'],
+    [{ host: 'cache', tls: '0' }, 'tls', 'turns TLS on'],
+    [{ ...SENTINEL, enableTLSForSentinelMode: true, tls: 'False' }, 'tls', 'turns TLS on'],
+    [withSentinel({ host: '$(SENTINEL_HOST)' }), 'sentinels[1].host', 'not expanded'],
+    [withSentinel({ host: 'b', port: 'tcp://10.0.0.1:26379' }), 'sentinels[1].port', 'Kubernetes'],
+  ])('the connection %p names the wrong `%s`', (connection, option, advice) => {
+    expectWarning({ connection }, 'redis-setting-invalid', `\`connection.${option}\` seems to be wrong`);
+    expectWarning({ connection }, 'redis-setting-invalid', advice);
+  });
+
+  it.each<[object, string]>([
+    [{ url: 'redis://:canary@$(REDIS_HOST):6379' }, 'url'],
+    [{ url: 'valkey://undefined:6379' }, 'url'],
+    [{ url: 'redis+sentinel://a,$(SECOND),$(THIRD)/shop' }, 'url'],
+    [{ url: 'redis+cluster://a:7000,null:7000' }, 'url'],
+    [{ url: 'redis://cache', connection: { tls: 'false' } }, 'connection.tls'],
+    [{ url: 'redis+cluster://cache', connection: { tls: 'false' } }, 'connection.tls'],
+  ])('%j names the wrong `%s`', (target, option) => {
+    expectWarning(target, 'redis-setting-invalid', `\`${option}\` seems to be wrong`);
+  });
+
+  it.each<object>([
+    { url: undefined, connection: { host: 'localhost', port: undefined, path: undefined } },
+    { url: 'redis://cache', connection: { host: undefined } },
+    { url: ' redis://undefined:$(canary)@[::1]:6379\r' },
+    { url: 'rediss://cache', connection: { tls: 'false' } },
+    { connection: { host: 'shop_redis-1.bücher.example.', port: '6379\r' } },
+    { connection: { host: 'fe80::1%eth0', tls: false } },
+    { connection: { host: 'cache', tls: 'true' } },
+    { connection: { host: 'cache', tls: 'RedisCloudFixed' } },
+    { connection: { host: undefined, port: NaN, tls: { host: 'cache', port: 6380 } } },
+    { connection: { host: undefined, port: NaN, path: '/redis.sock' } },
+    { connection: { host: undefined, port: NaN, Connector: ioredis.SentinelConnector } },
+    { connection: { ...SENTINEL, host: undefined, port: NaN, tls: 'false' } },
+    { connection: withSentinel({ port: 26380 }) },
+    { connection: withSentinel({ host: 'b', port: NaN }) },
+  ])('%p works, and causes none', (target) => {
+    expect(getWarningIds(target)).toEqual([]);
+  });
+
   it('a `client` causes one only if it uses Sentinel, and stays unchanged', () => {
     const client = new ioredis.Redis({ ...SENTINEL, failoverDetector: true });
     const options = { ...client.options };

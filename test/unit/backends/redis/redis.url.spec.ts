@@ -102,6 +102,25 @@ describe('parseRedisUrl()', () => {
   });
 });
 
+describe('a URL that is built from environment variables', () => {
+  it.each([
+    ['redis://:canary@cache:tcp://10.0.0.1:6379', 'Kubernetes'],
+    ['redis://:canary@cache:NaN/0', 'Kubernetes'],
+    ['redis+sentinel://a:tcp://10.0.0.1:26379/shop', 'Kubernetes'],
+    ['redis+cluster://a:7000,b:NaN', 'Kubernetes'],
+    ['redis://:canary@$(REDIS_HOST):$(REDIS_PORT)', 'not expanded'],
+    ['$(REDIS_URL)', 'not expanded'],
+    ['redis://undefined:undefined', 'not set'],
+    ['redis://redis://:canary@cache:6379', 'two schemes'],
+    ['redis://cache?password=$canary', 'settings. Supported formats'],
+    ['redis://undefined:$(canary)@cache:99999', 'port. Supported formats'],
+  ])('%s is rejected with its likely cause', (url, advice) => {
+    const error = getError(url);
+    expect(error.message).toContain(advice);
+    expect(inspect(error, { depth: 9, showHidden: true })).not.toContain('canary');
+  });
+});
+
 describe('certificate files in a URL', () => {
   it.each([
     ['redis://h?sslrootcert=canary.pem', 'requires TLS'],
