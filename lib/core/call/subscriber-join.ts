@@ -32,7 +32,7 @@ export class SubscriberJoinDetector {
     this.#warnedMethods.add(method);
     warn(
       'reentrancy-subscriber-joined',
-      `The lease on ${quote(joined.storeKey)} was joined by ${describeCaller(joined.settings)} in the subscriber of a locked Observable that has not ended, so both may run at the same time. To run them in turn, put toArray() or last() before that step. If they may overlap, set \`reentrant: true\` on the subscriber's call.`,
+      `The lease on ${quote(joined.storeKey)} was joined by ${describeCaller(joined.settings)} in the subscriber of a locked Observable that has not ended, so both may run at the same time. To run them in turn, put \`toArray(), concatAll()\` before that step. If they may overlap, set \`reentrant: true\` on the subscriber's call.`,
     );
   }
 }

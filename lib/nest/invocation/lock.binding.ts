@@ -1,9 +1,9 @@
 import { Inject } from '@nestjs/common';
 import type { Locker } from '../../core/locker.js';
 import { LockNotBoundError } from '../../core/contract/errors.js';
+import { getProvidedInstance } from '../metadata/instance-copies.js';
 import { getLocker, LockService, describeReplacement, getTransactionRunner } from '../service/lock.service.js';
 import type { TransactionRunner } from '../service/lock.transactions.js';
-import { findCopies } from './copied-instances.js';
 
 /**
  * The property that holds an instance's LockService. NestJS prints the symbol's description when it cannot inject the
@@ -31,21 +31,9 @@ export function getBoundLockService(instance: object): unknown {
   return (instance as BoundInstance)[LOCK_SERVICE];
 }
 
-/** Caches the search, because an original is called as often as its copy. */
-const servicesOfOriginals = new WeakMap<object, unknown>();
-
 function findLockService(instance: unknown): unknown {
   if (instance === undefined || instance === null) return undefined;
-  return getBoundLockService(instance) ?? servicesOfOriginals.get(instance) ?? findLockServiceOfCopy(instance);
-}
-
-/** Returns `undefined` unless all possible copies have the same LockService. */
-function findLockServiceOfCopy(original: object): unknown {
-  const [locks, ...others] = new Set(findCopies(original).map(getBoundLockService));
-  if (locks === undefined || others.length > 0) return undefined;
-
-  servicesOfOriginals.set(original, locks);
-  return locks;
+  return getBoundLockService(instance) ?? getBoundLockService(getProvidedInstance(instance) as object);
 }
 
 /**
@@ -82,7 +70,7 @@ function notBoundError(locks: unknown, method: string): LockNotBoundError {
     locks === undefined
       ? `${method} is @Locked, but its instance was not created by a NestJS application that imports LockModule.forRoot(), or its constructor is still running. ` +
           'Inject the instance, and move calls from its constructor to onModuleInit(). ' +
-          'If the class uses forwardRef(), NestJS has copied the instance, so create its callbacks in onModuleInit() too. ' +
+          'If the class uses forwardRef(), call the method on the injected instance, not in a callback from the constructor. ' +
           "In a test, call bindLocks(instance) from 'nestjs-locked/testing'."
       : `${method} is @Locked, but LockService was replaced by ${describeReplacement(locks)}`,
   );

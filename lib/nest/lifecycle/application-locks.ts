@@ -1,7 +1,7 @@
 import type { OnModuleInit, Provider } from '@nestjs/common';
-import { DiscoveryService, ModulesContainer } from '@nestjs/core';
-import { registerCopiedProviders } from '../invocation/copied-instances.js';
+import { DiscoveryService, ModuleRef, ModulesContainer } from '@nestjs/core';
 import { LockerRegistry } from '../service/locker.registry.js';
+import { trackCopiedInstances } from './forward-ref.js';
 import { ShutdownSequence } from './shutdown/shutdown.sequence.js';
 
 /** The Lockers of the application, and their shutdown. */
@@ -11,7 +11,6 @@ export class ApplicationLocks implements OnModuleInit {
 
   constructor(modules: ModulesContainer) {
     this.shutdown = new ShutdownSequence(new DiscoveryService(modules));
-    registerCopiedProviders(modules);
   }
 
   onModuleInit(): void {
@@ -27,10 +26,11 @@ const locksByApplication = new WeakMap<ModulesContainer, ApplicationLocks>();
  */
 export const APPLICATION_LOCKS_PROVIDER: Provider = {
   provide: ApplicationLocks,
-  useFactory(modules: ModulesContainer) {
+  useFactory(modules: ModulesContainer, moduleRef: ModuleRef) {
+    trackCopiedInstances(moduleRef);
     const locks = locksByApplication.get(modules) ?? new ApplicationLocks(modules);
     locksByApplication.set(modules, locks);
     return locks;
   },
-  inject: [ModulesContainer],
+  inject: [ModulesContainer, ModuleRef],
 };

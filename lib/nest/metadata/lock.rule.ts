@@ -11,6 +11,7 @@ import type { OnUnavailable, Settings, Taken, UnavailableOption, UsingOptions } 
 import { prepare } from '../../core/contract/prepare.js';
 import type { BatchOption, DecoratorOptions, OnBusy, TickOptions, TransactionOption } from './decorator.options.js';
 import { DEFAULT_BACKEND } from './default-backend.js';
+import { getProvidedInstance } from './instance-copies.js';
 import { type JobRule, type KeyResolver, parseJobOptions } from './job.rule.js';
 import { parseBatchOption, parsePermits, parseTransactionOption } from './option.parsers.js';
 import { PresetRule } from './preset.rule.js';
@@ -179,7 +180,10 @@ export class LockRule {
   getCallSettings(locker: Locker, { signal, args, self }: CallDetails): Settings {
     let settings = this.getSettings(locker);
     const getPermits = this.#getPermits;
-    if (getPermits) settings = { ...settings, permits: parsePermits(getPermits.call(self, ...args), settings.label) };
+    if (getPermits) {
+      const permits = getPermits.call(getProvidedInstance(self), ...args);
+      settings = { ...settings, permits: parsePermits(permits, settings.label) };
+    }
     const onBusy = this.#onBusy;
     if (onBusy) settings = { ...settings, onBusy: (busy) => onBusy.call(self, busy, ...args) };
     const onUnavailable = this.#onUnavailable;

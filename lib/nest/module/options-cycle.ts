@@ -10,9 +10,9 @@
 
 import { type InjectionToken, type Provider, Scope } from '@nestjs/common';
 import { ModulesContainer } from '@nestjs/core';
-import { listDependencies, type ProviderWrapper, usesForwardRef } from '../metadata/provider-graph.js';
 import { logWarning } from '../service/log-warning.js';
 import { LOCKERS } from '../service/open-lockers.js';
+import { listDependencies, type ProviderWrapper, usesForwardRef } from './provider-graph.js';
 
 /** Returns a provider that checks its own import of LockModule. It does not wait for the options. */
 export function provideCycleCheck(optionsToken: InjectionToken): Provider {

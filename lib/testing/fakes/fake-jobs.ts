@@ -1,10 +1,10 @@
 import type { Provider } from '@nestjs/common';
-import { DiscoveryService, ModulesContainer } from '@nestjs/core';
+import { DiscoveryService, ModuleRef, ModulesContainer } from '@nestjs/core';
 import type { Locker } from '../../core/locker.js';
 import { getLockedMethods } from '../../nest/metadata/lock.metadata.js';
-import { registerCopiedProviders } from '../../nest/invocation/copied-instances.js';
 import { callWithAction } from '../../nest/invocation/job.method.js';
 import { separateEventHandlers } from '../../nest/lifecycle/event-dispatchers.js';
+import { trackCopiedInstances } from '../../nest/lifecycle/forward-ref.js';
 import { discoverInstances } from '../../nest/lifecycle/instances.js';
 import { getFullKey, setJobFinder } from '../../nest/schedule/job-table.js';
 
@@ -25,11 +25,11 @@ export function discoverJobs(lockers: readonly Locker[], bound: ReadonlySet<obje
   for (const locker of lockers) findJobsIn(locker, getInstances);
   return {
     provide: Symbol('nestjs-locked:fake-discovery'),
-    inject: [ModulesContainer],
-    useFactory: (modules: ModulesContainer) => {
+    inject: [ModulesContainer, ModuleRef],
+    useFactory: (modules: ModulesContainer, moduleRef: ModuleRef) => {
+      trackCopiedInstances(moduleRef);
       const service = new DiscoveryService(modules);
       discovery = service;
-      registerCopiedProviders(modules);
       return { onModuleInit: () => separateEventHandlers(service) };
     },
   };

@@ -1,9 +1,10 @@
 // NestJS provides a copy of an instance whose class uses forwardRef(), but callbacks from the constructor call the original.
 
 import { EventEmitter } from 'node:events';
-import { forwardRef, Inject, Injectable, type INestApplicationContext, type Provider } from '@nestjs/common';
+import { forwardRef, Inject, Injectable, type INestApplicationContext, type Provider, Scope } from '@nestjs/common';
+import { DiscoveryService, ModulesContainer } from '@nestjs/core';
 import { Test } from '@nestjs/testing';
-import { Locked, LockModule } from 'nestjs-locked';
+import { currentLease, Locked, LockModule } from 'nestjs-locked';
 import { provideFakeLocks } from 'nestjs-locked/testing';
 import { boot, callWhileHeldAndFree, getResultOrCode } from '../../support/nest/application.js';
 
@@ -38,8 +39,8 @@ describe('a service whose constructor uses forwardRef()', () => {
 
   const common = [Orders, { provide: EventEmitter, useValue: events }];
 
-  async function start(payments: Provider = Payments): Promise<INestApplicationContext> {
-    const app = await boot({ providers: [...common, payments] });
+  async function start(payments: Provider = Payments, ...others: Provider[]): Promise<INestApplicationContext> {
+    const app = await boot({ providers: [...common, payments, ...others] });
     applications.push(app);
     return app;
   }
@@ -96,14 +97,65 @@ describe('a service whose constructor uses forwardRef()', () => {
     expect(await getResultOrCode(onPaid)).toBe('LOCK_SHUTDOWN');
   });
 
-  it('does not bind an instance from `new`', async () => {
-    await start();
-    expect(await getResultOrCode(new Orders(new Payments(undefined), events).onPaid)).toBe('LOCK_NOT_BOUND');
+  it('does not bind an instance from `new`, even with the dependencies of a running application', async () => {
+    const app = await start();
+    await expect(new Orders(app.get(Payments), events).onPaid()).rejects.toThrow(/not created by .* forwardRef\(\)/);
   });
 
-  it('names forwardRef() if no dependency identifies its application', async () => {
-    const app = await start({ provide: Payments, useValue: {} });
-    await expect(app.get(Orders).onPaid()).rejects.toThrow(/forwardRef\(\).*onModuleInit\(\)/);
-    expect(await callWhileHeldAndFree(app, 'order', () => app.get(Orders).pay())).toEqual(LOCKED);
+  it("locks in its own application if all its dependencies are another application's", async () => {
+    const first = await start();
+    expect(await callArrow(await start({ provide: Payments, useValue: first.get(Payments) }))).toEqual(LOCKED);
+  });
+
+  it.each([
+    ['request', Scope.REQUEST],
+    ['transient', Scope.TRANSIENT],
+  ])('locks in the scope %s', async (_, scope) => {
+    const app = await start({ provide: Payments, useValue: {} }, { provide: 'scoped', useClass: Orders, scope });
+    const { onPaid } = await app.resolve<Orders>('scoped');
+    expect(await callWhileHeldAndFree(app, 'order', onPaid)).toEqual(LOCKED);
+  });
+
+  it('builds keys and permits from the provided instance, which alone has run onModuleInit()', async () => {
+    @Injectable()
+    class Exports {
+      region = 'none';
+      limit = 0;
+      readonly onRequest = () => this.run();
+
+      constructor(@Inject(forwardRef(() => Payments)) readonly payments: unknown) {}
+
+      onModuleInit(): void {
+        this.region = 'eu';
+        this.limit = 2;
+      }
+
+      @Locked(
+        function (this: Exports) {
+          return this.region;
+        },
+        {
+          permits(this: Exports) {
+            return this.limit;
+          },
+        },
+      )
+      run(): Promise<string> {
+        return Promise.resolve(currentLease().key);
+      }
+    }
+    const app = await start(Payments, Exports);
+    expect(await app.get(Exports).onRequest()).toBe('eu');
+  });
+
+  it('leaves the class of its provider as it was, and reports the error of its constructor', async () => {
+    const providers = new DiscoveryService((await start()).get(ModulesContainer)).getProviders();
+    expect(providers.find(({ token }) => token === Orders)?.metatype).toBe(Orders);
+
+    events.once('constructed', () => {
+      throw new Error('The constructor failed.');
+    });
+    const testing = Test.createTestingModule({ providers: [...common, Payments, ...provideFakeLocks().providers] });
+    await expect(testing.compile()).rejects.toThrow('The constructor failed.');
   });
 });

@@ -82,7 +82,9 @@ describe('a locked call in the subscriber of a locked Observable', () => {
     ['a Promise of an Observable', () => defer(() => account.feedLater()).pipe(concatAll())],
   ])('causes one warning if it runs beside %s', async (_, feed) => {
     await lastValueFrom(feed().pipe(saveEach));
-    expect(warnings).toEqual([expect.stringMatching(/joined by Account\.save in the subscriber .*toArray\(\)/)]);
+    expect(warnings).toEqual([
+      expect.stringMatching(/joined by Account\.save in the subscriber .*toArray\(\), concatAll\(\)/),
+    ]);
   });
 
   it('causes the warning after many ordinary nested calls of its method', async () => {

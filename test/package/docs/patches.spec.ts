@@ -43,7 +43,7 @@ const OWN_OBJECTS: readonly string[] = [
   'warn *',
 ];
 /** The functions that are assigned to other objects without `intercept.ts`. */
-const WITHOUT_HELPER: readonly string[] = ['unawaited-join prepareStackTrace'];
+const WITHOUT_HELPER: readonly string[] = ['forward-ref metatype', 'unawaited-join prepareStackTrace'];
 /** The sources on the page whose changes `findPatches()` cannot see. */
 const UNDETECTED = [
   'call-site',

@@ -119,7 +119,7 @@ export class StartupWarnings {
     logMethods(
       this.#repeatedCronJobs,
       'These @Cron methods wait for their lock, so every instance runs them, one after the other:',
-      "To run each tick on one instance, set `once: 'tick'`, and remove any `onBusy`. If every instance is meant to run them, set `wait` on the decorator.",
+      "To run each tick on one instance, set `once: 'tick'`, remove any `onBusy`, and replace your own calls of the method with runJob(). If every instance is meant to run them, set `wait` on the decorator.",
     );
     logMethods(
       this.#withLongMinHold,

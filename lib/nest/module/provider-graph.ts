@@ -3,8 +3,9 @@
  * dependency only when it gets that far.
  */
 
-import type { ForwardReference, InjectionToken } from '@nestjs/common';
+import type { InjectionToken } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
+import { isObject } from '../../core/util/is-object.js';
 
 type NestModule = NonNullable<ReturnType<ModulesContainer['get']>>;
 export type ProviderWrapper = NonNullable<ReturnType<NestModule['providers']['get']>>;
@@ -17,17 +18,12 @@ const INJECTED_PROPERTIES = 'self:properties_metadata';
 export function listDependencies(dependent: ProviderWrapper): ProviderWrapper[] {
   const { host } = dependent;
   if (!host) return [];
-  const tokens = listTokens(dependent).map((token) => (isForwardRef(token) ? token.forwardRef() : token));
-  return tokens.flatMap((token) => findProvider(host, token as InjectionToken) ?? []);
+  return listTokens(dependent).flatMap((token) => findProvider(host, token as InjectionToken) ?? []);
 }
 
 /** NestJS does not wait for a provider that uses `forwardRef()`, but injects its unfinished instance. */
 export function usesForwardRef(provider: ProviderWrapper): boolean {
-  return listTokens(provider).some(isForwardRef);
-}
-
-function isForwardRef(token: unknown): token is ForwardReference<() => unknown> {
-  return typeof token === 'object' && token !== null && 'forwardRef' in token;
+  return listTokens(provider).some((token) => isObject(token) && 'forwardRef' in token);
 }
 
 function listTokens({ metatype, inject }: ProviderWrapper): unknown[] {

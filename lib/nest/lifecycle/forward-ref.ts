@@ -1,0 +1,60 @@
+/*
+ * If a class uses `forwardRef()`, NestJS copies each new instance with `Object.assign()`, and injects properties only into
+ * the copy. Arrow functions and listeners from the constructor still call the original, which has no LockService.
+ *
+ * Neither the class nor the dependencies identify the original's application, because applications can share both. Only
+ * the injector sees the two instances together. If its internals change, no copy is recorded, and a call on the original
+ * throws a LockNotBoundError that names `forwardRef()`.
+ */
+
+import type { ModuleRef } from '@nestjs/core';
+import { intercept, type Method } from '../../core/util/intercept.js';
+import { isObject } from '../../core/util/is-object.js';
+import { recordCopy } from '../metadata/instance-copies.js';
+import { getLockedMethods } from '../metadata/lock.metadata.js';
+
+interface CopiedProvider {
+  metatype: new (...args: unknown[]) => object;
+}
+
+/** Call this before the application constructs its locked classes. */
+export function trackCopiedInstances(moduleRef: ModuleRef): void {
+  const injector: unknown = Reflect.get(moduleRef, 'injector');
+  // An application has several injectors, such as those for requests and for lazily loaded modules.
+  if (isObject(injector)) intercept(Object.getPrototypeOf(injector) as object, 'instantiateClass', instantiate);
+}
+
+function instantiate(args: unknown[], proceed: Method): unknown {
+  const [, provider] = args;
+  if (!isCopiedAndLocked(provider)) return proceed(...args);
+
+  const { metatype } = provider;
+  let original: object | undefined;
+  // The injector reads `metatype` synchronously, so no other code sees this Proxy.
+  provider.metatype = new Proxy(metatype, {
+    construct(_, dependencies: unknown[]) {
+      provider.metatype = metatype;
+      original = new metatype(...dependencies);
+      return original;
+    },
+  });
+
+  try {
+    const creating = proceed(...args);
+    // The injector's caller handles a rejection.
+    Promise.resolve(creating).then(
+      (copy) => original && recordCopy(original, copy),
+      () => undefined,
+    );
+    return creating;
+  } finally {
+    provider.metatype = metatype;
+  }
+}
+
+function isCopiedAndLocked(provider: unknown): provider is CopiedProvider {
+  const { forwardRef, inject, metatype } = Object(provider) as Readonly<Record<string, unknown>>;
+  // The `metatype` of a provider with `inject` is its factory.
+  if (!forwardRef || inject || typeof metatype !== 'function') return false;
+  return [...getLockedMethods(metatype.prototype)].length > 0;
+}
