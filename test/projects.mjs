@@ -76,7 +76,7 @@ export const PROJECTS = {
     serial: 'always',
   },
 
-  prisma: { command: 'test:extras', needs: ['redis', ...SQL, ...PRISMA], versions: CLIENTS },
+  prisma: { command: 'test:extras', needs: ['redis', ...SQL, ...PRISMA, 'tools/prisma-8'], versions: CLIENTS },
   tools: {
     command: 'test:extras',
     needs: [...SQL, 'node-24', 'tools/clients', 'tools/mikro-orm-7.1', 'tools/typeorm-0.3', ...PRISMA],

@@ -110,6 +110,7 @@ export const VERSIONS = {
     specs: ['clients/mikro-orm/branches'],
   },
 
+  'prisma-8': { title: 'Prisma 8', project: 'prisma' },
   'prisma-7': { title: 'Prisma 7', needs: ['tools/prisma'], project: 'prisma' },
   'prisma-6': { title: 'Prisma 6', needs: ['tools/prisma-6'], project: 'prisma' },
   'typeorm-0.3': { title: 'TypeORM 0.3', project: 'tools' },

@@ -14,7 +14,7 @@ const PREVIOUS_MAJORS = { '.': /^(@mikro-orm\/.*|ioredis|redis)$/, 'tools/client
 /** Each of these gets the version that the other package depends on, or else the version of that package. */
 const FOLLOWS = { prisma: '@prisma/client', '@mikro-orm/core': '@mikro-orm/postgresql', cron: '@nestjs/schedule' };
 
-export const UPGRADED_FOLDERS = ['.', 'tools/clients', 'tools/prisma'];
+export const UPGRADED_FOLDERS = ['.', 'tools/clients', 'tools/prisma', 'tools/prisma-8'];
 
 /** The specs that depend on the internals of these packages. */
 export const DEPENDENT_SPECS = [

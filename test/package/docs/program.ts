@@ -34,13 +34,13 @@ export function findContextFile(page: string): string {
 
 /** Returns the type stub of a package that only the docs use and that is not installed, if there is a stub. */
 export function findTypeStub(module: string): string | undefined {
-  const file = join(TYPE_STUBS_DIR, `${module.replace('/', '__')}.d.ts`);
+  const file = join(TYPE_STUBS_DIR, `${module.replaceAll('/', '__')}.d.ts`);
   return existsSync(file) ? file : undefined;
 }
 
 /** Returns the module name for a file in {@link TYPE_STUBS_DIR}. */
 export function toModuleName(file: string): string {
-  return file.replace('__', '/').replace(/\.d\.ts$/, '');
+  return file.replaceAll('__', '/').replace(/\.d\.ts$/, '');
 }
 
 /** Turns snippets into programs. */
@@ -155,6 +155,7 @@ function isDeclarationName(name: ts.Identifier, file: ts.SourceFile): boolean {
   const isNamed =
     ts.isClassDeclaration(parent) ||
     ts.isInterfaceDeclaration(parent) ||
+    ts.isTypeAliasDeclaration(parent) ||
     ts.isFunctionDeclaration(parent) ||
     (ts.isVariableDeclaration(parent) && parent.parent.parent.parent === file);
   return isNamed && parent.name === name;

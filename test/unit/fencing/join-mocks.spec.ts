@@ -1,7 +1,7 @@
 // What jest.mock() leaves in place of a generated PrismaClient, or of the Pool of pg.
 import { jest } from '@jest/globals';
 import mysql from 'mysql2';
-import { joinTransactions, pgTransactions, prismaTransactions } from 'nestjs-locked/fencing';
+import { joinTransactions, pgTransactions, prismaPool, prismaTransactions } from 'nestjs-locked/fencing';
 import { Sequelize } from 'sequelize';
 
 type Class = new () => object;
@@ -57,6 +57,7 @@ it.each<[string, unknown]>([
 ])('accepts an instance of %s in place of a Pool', (_, Mock) => {
   const pool = new (Mock as Class)();
   expect(joinTransactions(pool as never)).toBe(pool);
+  expect(prismaPool(pool as never)).toBe(pool);
 });
 
 it('refuses an empty mock when it is registered', () => {
@@ -69,5 +70,7 @@ it('refuses real clients that cannot join', () => {
   const pool = mysql.createPool({});
   for (const other of [Sequelize, pool, pool.promise(), new FakePrisma()])
     expect(() => joinTransactions(other as never)).toThrow(/needs the class PrismaClient/);
+  for (const other of [undefined, null, 'postgres://', {}, FakePrisma, pool, pool.promise()])
+    expect(() => prismaPool(other as never)).toThrow(/needs an instance of the Pool of pg/);
   pool.end();
 });

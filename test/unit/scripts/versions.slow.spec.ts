@@ -30,7 +30,7 @@ describe('the versions of a run', () => {
   });
 
   it('include those of a project only if it has run', () => {
-    expect(listTested([], ['prisma'])).toEqual(['prisma-7', 'prisma-6']);
+    expect(listTested([], ['prisma'])).toEqual(['prisma-8', 'prisma-7', 'prisma-6']);
     expect(listTested(['typeorm-0.3', 'prisma-6'], ['slow'])).toEqual(['prisma-6']);
   });
 

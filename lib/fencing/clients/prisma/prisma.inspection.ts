@@ -1,4 +1,4 @@
-import { warn } from '../../../core/warnings/warn.js';
+import { warn, warnOnce } from '../../../core/warnings/warn.js';
 import { getFields } from '../../check/result-rows.js';
 import { warnAboutQueryTimeout } from '../pools/pg.query-timeout.js';
 
@@ -15,6 +15,17 @@ export function inspectPrisma(client: object): void {
     'sql-prisma-engine',
     'Prisma 6 with engineType = "client" loses a connection of its pool whenever the server ends a transaction, until all ' +
       'queries hang. Upgrade to Prisma 7, or use the default engine.',
+  );
+}
+
+/** Recognises the statement with which Prisma 8 tests a connection: it is empty, and has a timeout of its own. */
+export function warnAboutPrisma8(query: unknown): void {
+  const { text, query_timeout: timeout } = getFields(query);
+  if (text !== '' || timeout === undefined) return;
+  warnOnce(
+    'fencing-prisma-pool',
+    'Prisma 8 seems to use a pool of joinTransactions(). After one dead connection, all its queries would fail until the ' +
+      'process restarts. Pass `pg: prismaPool(pool)` to postgres().',
   );
 }
 

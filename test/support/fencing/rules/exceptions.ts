@@ -1,3 +1,4 @@
+import { Gate } from '../../gate.js';
 import { refusalOf } from '../../refusal-of.js';
 import { createLocker } from '../leases.fixture.js';
 import { BATCH_CONTEXT_RULES, depositInOwnTransaction } from './batch-context.rules.js';
@@ -14,7 +15,7 @@ import type { FENCE_RULES } from './fence.rules.js';
 import { type CALL_RULES, callReentrantly, defineService, callWithoutUse, METHOD_RULES } from './method.rules.js';
 import { type MYSQL_RULES, writeAroundTruncate } from './mysql.rules.js';
 import { PART_RULES, watchRead } from './part.rules.js';
-import { type Context, ignoreErrors, type SqlContext, UNCHANGED, type Work } from './rule.js';
+import { type Context, decline, DECLINED, ignoreErrors, type SqlContext, UNCHANGED, type Work } from './rule.js';
 import { insertWithoutAwait, type POSTGRES_RULES, readSettings, type SQL_RULES } from './sql.rules.js';
 
 type Title = keyof (typeof COMMIT_RULES &
@@ -217,6 +218,47 @@ export const EXCEPTIONS: readonly Exception[] = [
     async check(context) {
       const { teller, outcomes } = await depositInOwnTransaction(context);
       await expectOneRun(context, teller, outcomes);
+    },
+  },
+  // docs/integrations/prisma-8.md. Prisma 8 has no object for the fenced transaction, so its task uses the injected client.
+  {
+    rules: ['commits the query of a task that the callback has left running'],
+    clients: /^Prisma 8/,
+    instead: 'runs the write of that task on the pool, with a warning',
+    async check(context: SqlContext) {
+      expect(await insertWithoutAwait(context, 4)).toEqual({ call: 'succeeded', task: 'fulfilled' });
+      expect(await context.database.balances()).toEqual([70, 100, 100, 0]);
+      expect(context.takeWarnings()).toEqual([expect.stringContaining('did not await a write')]);
+    },
+  },
+  {
+    rules: ['fails if a task that the callback has left running aborts the transaction'],
+    clients: /^Prisma 8/,
+    instead: 'commits, because that task fails on the pool',
+    async check(context: SqlContext) {
+      expect(await insertWithoutAwait(context, 1)).toEqual({ call: 'succeeded', task: 'rejected' });
+      expect(await context.database.balances()).toEqual([70, 100, 100]);
+      // A call site warns only once.
+      for (const warning of context.takeWarnings()) expect(warning).toContain('did not await a write');
+    },
+  },
+  {
+    rules: ['refuses a write on the transaction after its rollback'],
+    clients: /^Prisma 8/,
+    instead: 'refuses that write only under `strict`',
+    async check({ client, database }) {
+      const strict = await createLocker({ strict: true }).acquire('strict');
+      const gate = new Gate();
+      let late: Promise<unknown> | undefined;
+      const call = client.transact(strict, (tx) => {
+        late = gate.pass().then(() => client.insert(tx, 4));
+        return decline();
+      });
+      await expect(call).rejects.toBe(DECLINED);
+
+      gate.open();
+      await expect(late).rejects.toMatchObject(refusalOf('fencing-write-after-rollback'));
+      expect(await database.balances()).toEqual(UNCHANGED);
     },
   },
   // Knex ends a transaction through callbacks, so no stack trace shows whether a call was awaited.
