@@ -19,6 +19,26 @@ describe('parseServerUrl()', () => {
     expect(parseServerUrl(url)).toEqual({ engine, driverOptions, backendOptions: {} });
   });
 
+  it.each(['sslmode=verify-full', 'ssl-mode=REQUIRED', 'sslaccept=strict', 'socket=/run/db.sock&sslmode=disable'])(
+    'accepts `enableCleartextPlugin=true` with %s',
+    (transport) => {
+      const parsed = parseServerUrl(`mysql://db/x?enableCleartextPlugin=true&${transport}`);
+      expect(parsed?.driverOptions).toMatchObject({ enableCleartextPlugin: true });
+    },
+  );
+
+  it.each(['', 'sslmode=disable', 'ssl-mode=disabled', 'sslpassword=x', 'socket=', 'socket=()', 'prefer_socket=true'])(
+    'refuses `enableCleartextPlugin=true` with %p',
+    (transport) => {
+      const url = `mysql://localhost/x?enableCleartextPlugin=true&${transport}`;
+      expect(() => parseServerUrl(url)).toThrow('needs TLS or a Unix socket');
+    },
+  );
+
+  it('accepts `enableCleartextPlugin=false` without TLS', () => {
+    expect(parseServerUrl('mysql://db/x?enableCleartextPlugin=false')).toEqual(parseServerUrl('mysql://db/x'));
+  });
+
   it('reads backend options from the query', () => {
     const url = 'postgres://db/x?table=t&schema=s&createTable=true&poolSize=7&listen=false';
     expect(parseServerUrl(url)?.backendOptions).toEqual({
@@ -51,6 +71,9 @@ describe('parseServerUrl()', () => {
     ['postgres://db/x?schema=can.ary', 'schema'],
     ['mysql://db/x?schema=canary', 'schema'],
     ['mysql://db/x?listen=canary', 'listen'],
+    ['mysql://u:canary@db/x?enableCleartextPlugin=true', 'enableCleartextPlugin'],
+    ['mysql://db/x?sslmode=require&enableCleartextPlugin=canary', 'enableCleartextPlugin'],
+    ['postgres://db/x?sslmode=require&enableCleartextPlugin=true', 'enableCleartextPlugin'],
   ])('rejects %s without echoing its values', (url, option) => {
     const createBackend = (): unknown => typeorm({ url });
     expect(createBackend).toThrow(expect.objectContaining({ code: 'LOCK_OPTIONS', option }) as Error);
