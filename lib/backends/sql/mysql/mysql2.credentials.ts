@@ -4,11 +4,12 @@
 // If a user is dropped, as Vault does with dynamic credentials, the server keeps its sessions open and refuses their
 // statements. Such a connection is reported as lost, so that the statement is repeated on a new one.
 
-import { createUnsupportedDriverError, type GetCredentials } from '../../../core/backend/credentials.js';
+import { createUnsupportedDriverError } from '../../../core/backend/credentials.js';
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { LockBackendError } from '../../../core/contract/errors.js';
 import { addInterceptor } from '../../../core/util/intercept.js';
 import type { DriverOptions, OpenPool } from '../pool/server.js';
+import type { LoginSource } from './login-source.js';
 import type { Mysql2Pool } from './mysql.pool.js';
 
 /** A pool of mysql2 2 or 3, with the private members that this file uses. */
@@ -33,32 +34,22 @@ const MISSING_PRIVILEGE: readonly unknown[] = ['ER_TABLEACCESS_DENIED_ERROR', 'E
  */
 export function withCredentials(
   openPool: OpenPool<Mysql2Pool>,
-  getCredentials: GetCredentials,
+  logins: LoginSource,
   operationTimeoutMs = OPERATION_TIMEOUT_MS,
 ): OpenPool<Mysql2Pool> {
-  const getLogin: GetLogin = () => getLoginOptions(getCredentials, operationTimeoutMs);
-  return async (overrides) => {
-    // TypeORM connects while it opens the pool.
-    const login = await getLogin();
-    const pool = await openPool({ ...overrides, ...login });
-    if (!hasInternals(pool, login)) {
-      pool.end(() => undefined);
-      throw createUnsupportedDriverError('mysql2', 'mysql');
-    }
-    askBeforeConnecting(pool, getLogin);
-    watchConnections(pool, getLogin);
-    return pool;
-  };
-}
+  // TypeORM connects while it opens the pool.
+  return (overrides) =>
+    logins.connect(operationTimeoutMs, async (login) => {
+      const pool = await openPool({ ...overrides, ...login });
+      if (!hasInternals(pool, login)) {
+        pool.end(() => undefined);
+        throw createUnsupportedDriverError('mysql2', 'mysql');
+      }
 
-async function getLoginOptions(getCredentials: GetCredentials, operationTimeoutMs: number): Promise<DriverOptions> {
-  try {
-    const { username, password } = await getCredentials(operationTimeoutMs);
-    // mysql2 prefers `passwordSha1` to the password.
-    return { ...(username === undefined ? {} : { user: username }), password, passwordSha1: undefined };
-  } catch (error) {
-    throw new LockBackendError((error as Error).message, { backend: 'mysql', outcome: 'not-applied', transient: true });
-  }
+      askBeforeConnecting(pool, logins, operationTimeoutMs);
+      watchConnections(pool, () => logins.fetch(operationTimeoutMs));
+      return pool;
+    });
 }
 
 function hasInternals(pool: Mysql2Pool, login: DriverOptions): pool is PoolWithInternals {
@@ -67,20 +58,23 @@ function hasInternals(pool: Mysql2Pool, login: DriverOptions): pool is PoolWithI
   return typeof idle?.length === 'number' && password === login['password'];
 }
 
-function askBeforeConnecting(pool: PoolWithInternals, getLogin: GetLogin): void {
+function askBeforeConnecting(pool: PoolWithInternals, logins: LoginSource, operationTimeoutMs: number): void {
   const hasIdleConnection = (): boolean => pool._freeConnections.length > 0;
   addInterceptor<[Callback]>(pool, 'getConnection', ([callback], getConnection) => {
-    const onLogin = (login: DriverOptions): void => {
-      Object.assign(pool.config.connectionConfig, login);
-      getConnection(callback);
-    };
+    const attempt = (login: DriverOptions): Promise<unknown> =>
+      new Promise((resolve, reject) => {
+        Object.assign(pool.config.connectionConfig, login);
+        getConnection((error: Error | null, connection: unknown) => (error ? reject(error) : resolve(connection)));
+      });
+    const onConnection = (connection: unknown): void => callback(null, connection);
     const onFailure = (error: unknown): void => {
-      // Another statement may have returned its connection in the meantime.
-      if (hasIdleConnection()) getConnection(callback);
+      // While the function was failing, another statement may have returned its connection.
+      if (error instanceof LockBackendError && hasIdleConnection()) getConnection(callback);
       else callback(error);
     };
+
     if (hasIdleConnection()) getConnection(callback);
-    else getLogin().then(onLogin, onFailure).catch(callback);
+    else logins.connect(operationTimeoutMs, attempt).then(onConnection, onFailure).catch(callback);
   });
 }
 
