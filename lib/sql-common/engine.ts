@@ -21,7 +21,10 @@ export function parseEngineName(name: unknown): SqlEngine {
   throw new LockOptionsError('engine', `must be one of ${Object.keys(ENGINES_BY_NAME).join(', ')}.`);
 }
 
-/** Quotes a possibly schema-qualified name. It does not escape, so every part must have passed `validateTableName`. */
+/**
+ * Quotes a possibly schema-qualified name. It does not escape, so every part must have passed `validateTableName` or
+ * `parseSchemaName`.
+ */
 export function quoteIdentifier(engine: SqlEngine, ...path: readonly (string | undefined)[]): string {
   const quote = engine === 'mysql' || engine === 'mariadb' ? '`' : '"';
   return path

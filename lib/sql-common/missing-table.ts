@@ -16,7 +16,7 @@ const TABLES = {
 };
 
 /** PostgreSQL: relation "schema.table" does not exist */
-const POSTGRES_NAME = /["«»]\s?([\w.]+)\s?["«»]/;
+const POSTGRES_NAME = /["«»]\s?([\w.-]+)\s?["«»]/;
 
 const SCHEMA_ADVICE =
   " If it already exists in another schema, such as TypeORM's `schema`, set the backend's `schema` option instead, or add `?schema=` to its URL.";

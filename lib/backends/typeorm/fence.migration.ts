@@ -4,6 +4,7 @@ import { DEFAULT_FENCE_TABLE } from '../../fencing/check/fence.options.js';
 import type { SqlEngineName } from '../../sql-common/engine.js';
 import { validateTableName } from '../../sql-common/table-name.js';
 import { getDataSource } from '../../fencing/clients/typeorm/data-source.js';
+import { dropTable } from './drop-table.js';
 
 /**
  * A migration that creates the fence table. Add this class to the `migrations` of your DataSource. The table belongs in
@@ -24,8 +25,6 @@ export class CreateFences1767225600001 implements MigrationInterface {
 
   /** Drops the fence table. */
   async down(runner: QueryRunner): Promise<void> {
-    const { options } = getDataSource(runner);
-    const table = validateTableName(this.table ?? DEFAULT_FENCE_TABLE);
-    await runner.dropTable(options.type === 'postgres' && options.schema ? `${options.schema}.${table}` : table, true);
+    await dropTable(runner, validateTableName(this.table ?? DEFAULT_FENCE_TABLE));
   }
 }

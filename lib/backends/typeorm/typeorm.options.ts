@@ -4,7 +4,12 @@ import type { LockBackend } from '../../core/contract/backend.js';
 import { assertKnownOptions, parseString } from '../../core/contract/option-checks.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { validateTableName } from '../../sql-common/table-name.js';
-import { createServerDialect, SERVER_SETTINGS, type ServerOwnOptions } from '../sql/config/server.options.js';
+import {
+  createServerDialect,
+  mergeUrlOptions,
+  SERVER_SETTINGS,
+  type ServerOwnOptions,
+} from '../sql/config/server.options.js';
 import { SqlBackend } from '../sql/sql.backend.js';
 import { parseServerUrl, URL_FORMS } from '../sql/config/sql.url.js';
 import { validateFilePath } from '../sql/sqlite/sqlite.options.js';
@@ -89,8 +94,9 @@ function openFromOptions(
     const server = createTypeOrmServer(options as ServerOptions, DataSource);
     warnIfUrlIsNotMaster(options as ServerOptions, parseOnWarning(backendOptions.onWarning));
     const { schema } = options as { readonly schema?: string };
+    const ownSchema = backendOptions.schema === '' ? undefined : backendOptions.schema;
     const withSchema =
-      server.engine === 'postgres' ? { ...backendOptions, schema: backendOptions.schema ?? schema } : backendOptions;
+      server.engine === 'postgres' ? { ...backendOptions, schema: ownSchema ?? schema } : backendOptions;
     return new SqlBackend(createServerDialect(server, withSchema));
   }
   if (type !== 'better-sqlite3')
@@ -110,7 +116,7 @@ function openFromUrl(given: unknown, backendOptions: ServerOwnOptions, DataSourc
   const parsed = parseServerUrl(url);
   if (parsed) {
     const server = createTypeOrmServer(toDataSourceOptions(parsed), DataSource);
-    return new SqlBackend(createServerDialect(server, { ...parsed.backendOptions, ...backendOptions }));
+    return new SqlBackend(createServerDialect(server, mergeUrlOptions(parsed.backendOptions, backendOptions)));
   }
   if (/^sqlite:/i.test(url)) return openSqliteUrl(url, backendOptions);
   // Report only the scheme, because the URL may contain a password.

@@ -18,7 +18,7 @@ const DIALECTS: Readonly<Record<SqlEngine, { readonly resourceType: string; read
  *
  * @param table Defaults to `nestjs_locked_fences`.
  * @param schema Defaults to the schema in which the connection creates tables.
- * @throws LockOptionsError if the engine is unknown, or a name is not a plain SQL identifier
+ * @throws LockOptionsError if the engine is unknown, or a name is invalid
  */
 export function fenceTableDdl(engine: SqlEngineName, table?: string, schema?: string): string {
   const { resourceType, tableOptions } = DIALECTS[parseEngineName(engine)];

@@ -79,7 +79,7 @@ export async function findTableProblem(
 /** Replaces the general SQL messages that refer to the lock table or to a SQLite file that contains only locks. */
 function findFenceMessage(error: unknown, fenceTable: FenceTable): string | undefined {
   const { engine, schema, table = DEFAULT_FENCE_TABLE } = fenceTable;
-  const name = `\`${schema === undefined ? table : `${schema}.${table}`}\``;
+  const name = `\`${schema ? `${schema}.${table}` : table}\``;
   const howToCreate = describeHowToCreate(fenceTable);
   const messages: readonly (readonly [pattern: RegExp, message: string])[] = [
     [
@@ -117,7 +117,7 @@ function findFenceMessage(error: unknown, fenceTable: FenceTable): string | unde
 
 function describeHowToCreate({ engine, schema, table = DEFAULT_FENCE_TABLE, typeorm }: FenceTable): string {
   const isDefault = table === DEFAULT_FENCE_TABLE;
-  const args = schema !== undefined ? [engine, table, schema] : isDefault ? [engine] : [engine, table];
+  const args = schema ? [engine, table, schema] : isDefault ? [engine] : [engine, table];
   const ddl = `fenceTableDdl('${args.join("', '")}')`;
   if (!typeorm) {
     const command = isDefault ? `\`npx nestjs-locked schema ${engine} --fences\` or ` : '';

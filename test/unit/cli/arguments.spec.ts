@@ -44,6 +44,7 @@ describe('the command line', () => {
     [['run', 'key', '--lease', '500ms', '--', 'true'], '`--lease` must be between 1s'],
     [['run', 'key', '--url', 'memory:', '--', 'true'], 'private to each process'],
     [['schema', 'postgres', '--table', 'a; DROP TABLE b'], '`table`'],
+    [['schema', 'postgres', '--schema', 'a"."b'], '`schema`'],
     [['schema', 'redis'], 'no DDL'],
   ])('rejects %j with the exit code 64, and prints no password', async (args, message) => {
     const result = await run(...args);
@@ -80,6 +81,15 @@ describe('the command line', () => {
       expect(await run(name, '--help')).toEqual({ code: 0, stdout: expect.stringMatching(page), stderr: '' });
     },
   );
+
+  it.each([
+    ['order-service', '"order-service".'],
+    ['', ''],
+  ])('prints the DDL for the schema %p', async (schema, prefix) => {
+    const { stdout } = await run('schema', 'postgres', '--fences', '--schema', schema);
+    const tables = ['"nestjs_locked"', '"nestjs_locked_marks"', '"nestjs_locked_fences"'];
+    expect(stdout.match(/(?<=CREATE TABLE IF NOT EXISTS )\S+/g)).toEqual(tables.map((table) => prefix + table));
+  });
 
   it('prints the DDL with the table and schema of the URL', async () => {
     const { stdout } = await run('schema', '--fences', '--url', 'postgres://127.0.0.1:0/shop?table=locks&schema=app');

@@ -6,6 +6,7 @@ import {
   type Server,
   SERVER_SETTINGS,
   createServerDialect,
+  mergeUrlOptions,
   type ServerEngine,
   type ServerOwnOptions,
 } from './server.options.js';
@@ -42,7 +43,7 @@ export function createServerBackend(
   }
   const { driverOptions, backendOptions: urlOptions } =
     pool === undefined ? parseUrlForEngine(engine, url) : { driverOptions: getPoolOptions(pool), backendOptions: {} };
-  return new SqlBackend(createServerDialect(createServer(driverOptions), { ...urlOptions, ...backendOptions }));
+  return new SqlBackend(createServerDialect(createServer(driverOptions), mergeUrlOptions(urlOptions, backendOptions)));
 }
 
 function parseUrlForEngine(engine: ServerEngine, url: unknown): ParsedServerUrl {
