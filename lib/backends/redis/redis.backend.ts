@@ -10,7 +10,8 @@ import { createKeyNames, type KeyNames } from './protocol/key-names.js';
 import { type AcquireArgs, LockOperations } from './protocol/lock.operations.js';
 import { addProxyAdvice, createRepeatedCloseError, isInfoRefusal } from './protocol/proxy-advice.js';
 import { ShardProbe } from './protocol/shard-probe.js';
-import { runStartupChecks } from './protocol/startup-checks.js';
+import { StartupChecker } from './protocol/startup-checker.js';
+import { type CheckRun, runStartupChecks } from './protocol/startup-checks.js';
 import type { ClientSource } from './client/client.source.js';
 import { RedisConnections } from './connections/redis.connections.js';
 import { toBackendError } from './client/redis.errors.js';
@@ -64,7 +65,7 @@ export class RedisBackend implements LockBackend, WakeListener {
   // These are #private fields so that logging the backend does not print the user's client and its credentials.
   readonly #settings: RedisSettings;
   readonly #connections: RedisConnections;
-  readonly #shardProbe: ShardProbe;
+  readonly #shardProbe = new ShardProbe();
   readonly #waiters = new YoungMap<string, RedisWaiter>();
   /**
    * Owners that gave up acquiring, and whose cleanup (`leave`: dequeue, release any grant) has not succeeded yet. The
@@ -73,17 +74,19 @@ export class RedisBackend implements LockBackend, WakeListener {
   readonly #pendingLeaves = new Map<string, KeyNames>();
   #openOperations: LockOperations | undefined;
   #channel: WakeChannel | undefined;
-  #startupChecks: Promise<void> | undefined;
+  #checker: StartupChecker | undefined;
   #closeCount = 0;
 
   constructor(settings: RedisSettings) {
     this.#settings = settings;
     this.#connections = new RedisConnections(settings.source, {
       replicas: settings.minReplicas,
-      onReady: () => this.#retryPendingLeaves(),
+      onReady: () => {
+        this.#retryPendingLeaves();
+        this.#checker?.onReady();
+      },
       onWarning: settings.onWarning,
     });
-    this.#shardProbe = new ShardProbe(settings.onWarning);
     this.ownsConnections = settings.source.userClient === undefined;
     this.waits = this.shares = settings.usesQueue;
     this.maxTurns = settings.usesQueue ? 2 ** 16 : 1;
@@ -123,7 +126,12 @@ export class RedisBackend implements LockBackend, WakeListener {
 
   async ping(namespace = ''): Promise<void> {
     const assertOpen = this.#watchClose();
-    await this.#explainTimeout((this.#startupChecks ??= this.#runStartupChecks(namespace, assertOpen)));
+    this.#checker ??= new StartupChecker(
+      this.#connections.commands,
+      (run) => this.#runStartupChecks(run),
+      this.#settings.onWarning,
+    );
+    await this.#explainTimeout(this.#checker.check(namespace, assertOpen));
     assertOpen();
     await this.#connections.ready();
     assertOpen();
@@ -132,6 +140,7 @@ export class RedisBackend implements LockBackend, WakeListener {
 
   async close(): Promise<void> {
     this.#closeCount++;
+    this.#checker?.close();
     const closedError = new LockBackendError('The connection to Redis was closed while waiting for the lock.', {
       backend: this.name,
       outcome: 'unknown',
@@ -140,7 +149,9 @@ export class RedisBackend implements LockBackend, WakeListener {
     // Let the batchers send the operations that were submitted in this tick.
     await setImmediate();
     this.#pendingLeaves.clear();
-    this.#openOperations = this.#channel = this.#startupChecks = undefined;
+    // A ping may have created a checker in the meantime.
+    this.#checker?.close();
+    this.#openOperations = this.#channel = this.#checker = undefined;
     await this.#connections.close();
   }
 
@@ -226,14 +237,14 @@ export class RedisBackend implements LockBackend, WakeListener {
     };
   }
 
-  /** `ping()` runs these checks once, and again only if they failed. */
-  async #runStartupChecks(namespace: string, assertOpen: () => void): Promise<void> {
-    const { strict, onWarning } = this.#settings;
+  async #runStartupChecks(run: CheckRun): Promise<void> {
+    const { assertOpen } = run;
     const client = this.#connections.commands;
     try {
       await this.#connections.ready();
       assertOpen();
       await runStartupChecks({
+        ...run,
         client,
         operations: this.#operations,
         shardProbe: this.#shardProbe,
@@ -241,13 +252,9 @@ export class RedisBackend implements LockBackend, WakeListener {
           assertOpen();
           return this.#getKeyNames(key);
         },
-        assertOpen,
-        namespace,
-        strict,
-        onWarning,
+        strict: this.#settings.strict,
       });
     } catch (error) {
-      this.#startupChecks = undefined;
       if (isLockError(error)) throw error;
       const failure = toBackendError(error, undefined, this.#connections.connectionError);
       // The user's client does not tell us why it cannot connect, so every outage would look like a proxy.

@@ -3,14 +3,23 @@ import { warn } from '../warnings/warn.js';
 import type { WarningId } from '../warnings/warning-catalogue.js';
 import { getFindings } from '../diagnostics/strict-mode.js';
 
-export type OnWarning = (id: WarningId, message: string) => void;
+interface WarningEffects {
+  /** Whether the problem becomes a finding, which `strict` can refuse. Default: `true`. */
+  readonly records?: boolean;
+  /** Whether the user gets the warning. Default: `true`. */
+  readonly emits?: boolean;
+}
+
+export type OnWarning = (id: WarningId, message: string, effects?: WarningEffects) => void;
 
 /** The result has the backend's findings. The user's function gets no ID, because a logger would print it. */
 export function parseOnWarning(option: ((message: string) => void) | undefined): OnWarning {
   if (option !== undefined && typeof option !== 'function')
     throw new LockOptionsError('onWarning', 'must be a function.');
-  const onWarning: OnWarning = (id, message) => {
-    getFindings(onWarning).set(id, message);
+  const onWarning: OnWarning = (id, message, { records = true, emits = true } = {}) => {
+    if (records) getFindings(onWarning).set(id, message);
+    if (!emits) return;
+
     if (option) option(message);
     else warn(id, message);
   };

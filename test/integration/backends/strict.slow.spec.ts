@@ -6,7 +6,9 @@ import { fenceTableDdl, pgTransactions } from 'nestjs-locked/fencing';
 import { mysql } from 'nestjs-locked/mysql';
 import { lockTableDdl, markTableDdl, postgres } from 'nestjs-locked/postgres';
 import { redis, redisQuorum } from 'nestjs-locked/redis';
+import { typeorm } from 'nestjs-locked/typeorm';
 import pg from 'pg';
+import { DataSource } from 'typeorm';
 import { mysqlEngine } from '../../../lib/cli/engines/sql.engines.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
@@ -124,6 +126,20 @@ describe.each([
     await administer(`${setDurability} 0`);
     await expectOnlyStrictRefuses(id, { backend: server.url });
     expect(warnings[0]).toContain('the latest grants can be lost');
+  });
+
+  it.each([
+    ['its driver', (url: string) => open({ url })],
+    ['TypeORM', (url: string) => typeorm({ dataSource: new DataSource({ type: engine, url }) })],
+  ])('checks a server that was down at startup before the first lock, with %s', async (_, openBackend) => {
+    await administer(`${setDurability} 0`);
+    const proxy = await TcpProxy.start(server.url);
+    proxy.refuse();
+    const app = await boot({}, { backend: openBackend(proxy.url), strict: true });
+    cleanups.push(() => app.close().then(() => proxy.close()));
+
+    await proxy.heal();
+    await expect(app.get(LockService).acquire('late')).rejects.toMatchObject(refusalOf(id));
   });
 
   if (engine === 'mariadb') {

@@ -48,7 +48,7 @@ describe('the Lua script', () => {
     ]);
   });
 
-  it('is the only script that is run besides the probe: the client wrappers just forward their arguments', async () => {
+  it('is the only script that is run besides those of the startup checks: the client wrappers just forward their arguments', async () => {
     const { stdout } = await promisify(execFile)('grep', ['-roE', '\\.(eval|evalsha|script)\\([^,)]*', 'lib/']);
     expect([...new Set(stdout.trim().split('\n'))].sort()).toEqual([
       'lib/backends/redis/client/ready.client.ts:.eval(...args',
@@ -58,6 +58,7 @@ describe('the Lua script', () => {
       'lib/backends/redis/protocol/run-script.ts:.eval(SOURCE',
       'lib/backends/redis/protocol/run-script.ts:.evalsha(SHA',
       'lib/backends/redis/protocol/shard-probe.ts:.eval(PROBE_SOURCE',
+      'lib/backends/redis/protocol/startup-checks.ts:.eval(INFO_SOURCE',
     ]);
   });
 });

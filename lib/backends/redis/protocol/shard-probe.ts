@@ -25,15 +25,13 @@ export type ProbeResult = 'conclusive' | 'denied' | 'inconclusive';
  * them. A proxy sends each key of the DEL to that key's own shard, so some remain, and a second script finds and deletes
  * those. Only remaining keys prove that there are shards: a failover or an eviction also lowers the count of the DEL.
  *
- * The probe finds no shards if the shard of its script is down, or if the proxy sends all its keys to one shard. The startup
- * checks then send INFO. twemproxy closes the connection on that command, and ioredis resends it after each reconnection,
+ * The probe finds no shards if the shard of its script is down, or if the proxy sends all its keys to one shard. A ping
+ * then sends INFO. twemproxy closes the connection on that command, and ioredis resends it after each reconnection,
  * so the process gets no locks until it is restarted.
  */
 export class ShardProbe {
   #hasShards = false;
   #isConfirming = false;
-
-  constructor(private readonly onWarning: OnWarning) {}
 
   /** `false` until a probe has found shards. */
   get hasShards(): boolean {
@@ -50,9 +48,10 @@ export class ShardProbe {
 
   /**
    * @param names a lock after which the keys are named, so that an ACL which allows the lock also allows them
+   * @param assertOpen throws if no further request may be sent
    * @throws the driver's error if the connection fails, or the server becomes unavailable during the probe
    */
-  async run(client: RedisClient, names: KeyNames): Promise<ProbeResult> {
+  async run(client: RedisClient, names: KeyNames, onWarning: OnWarning, assertOpen?: () => void): Promise<ProbeResult> {
     if (this.#hasShards) return 'conclusive';
     const keys = Array.from({ length: KEY_COUNT }, () =>
       names.companionKey(`probe{${randomBytes(8).toString('hex')}}`),
@@ -66,8 +65,10 @@ export class ShardProbe {
       if (isConnectionFailure(client, error)) throw error;
       return classifyRefusal(error);
     }
+    assertOpen?.();
     const deleted = await deleteKeys(client, keys);
     if (deleted === keys.length) return 'conclusive';
+    assertOpen?.();
     this.#isConfirming = true;
     try {
       const hasRemainingKeys = (await runScript()) > 0;
@@ -76,7 +77,7 @@ export class ShardProbe {
     } finally {
       this.#isConfirming = false;
     }
-    this.onWarning(
+    onWarning(
       'redis-sharding-proxy',
       'Redis is behind a sharding proxy, which is not supported. Each lock is now sent in its own script, and waiters ' +
         'poll. A shard that is added or removed later goes unnoticed, and can give a key two holders. Connect to one ' +

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { isOutage, LockBackendError } from '../../../core/contract/errors.js';
 import { toStoreKey } from '../../../core/contract/key.js';
+import { ignoreErrors } from '../../../core/util/ignore-errors.js';
 import type { KeyNames } from './key-names.js';
 import type { LockOperations } from './lock.operations.js';
 import { addProxyAdvice, isInfoRefusal } from './proxy-advice.js';
@@ -20,18 +21,26 @@ const MAX_CLOCK_SKEW_MS = 5_000;
 /** The key that the startup checks lock. It is reserved for this purpose. */
 const PROBE_KEY = 'nestjs-locked:check-up';
 
-export interface StartupCheckOptions {
+const INFO_SOURCE = "return redis.call('info')";
+
+/** What differs between the runs of the checks on one connection. */
+export interface CheckRun {
+  /** The Locker's default namespace, or an empty string. */
+  readonly namespace: string;
+  /** Whether the checks run in the background of an application that has already started. */
+  readonly isLate: boolean;
+  /** Throws if the backend has been closed, and no further request may be sent. */
+  readonly assertOpen: () => void;
+  readonly onWarning: OnWarning;
+}
+
+export interface StartupCheckOptions extends CheckRun {
   readonly client: RedisClient;
   readonly operations: LockOperations;
   readonly shardProbe: ShardProbe;
   readonly getKeyNames: (key: string) => KeyNames;
-  /** Throws if the backend has been closed, and `operations` would reopen it. */
-  readonly assertOpen?: () => void;
-  /** The Locker's default namespace, or an empty string. */
-  readonly namespace: string;
   /** Whether a server that may evict locks causes an error instead of a warning. */
   readonly strict: boolean;
-  readonly onWarning: OnWarning;
 }
 
 /**
@@ -46,6 +55,7 @@ export async function runStartupChecks(options: StartupCheckOptions): Promise<vo
   const { client, getKeyNames, namespace, onWarning } = options;
   const probing = probeForShards(options, namespace);
   const [probeResult] = await Promise.all([probing, checkMasters(options, probing)]);
+  options.assertOpen();
   if (client.isCluster) await checkSlots(client, onWarning);
   const isRestricted = !(await checkPrivileges(options, getKeyNames(PROBE_KEY)));
   if (isRestricted) await checkRestrictedUser(options);
@@ -53,29 +63,29 @@ export async function runStartupChecks(options: StartupCheckOptions): Promise<vo
   if (probeResult === 'inconclusive') await probeForShards(options, isRestricted ? namespace : '');
 }
 
-/** Names the probe's keys after a lock in `namespace`, to which the user may be restricted. */
 async function probeForShards(options: StartupCheckOptions, namespace: string): Promise<ProbeResult> {
-  const { client, shardProbe, getKeyNames } = options;
+  const { client, shardProbe, onWarning, assertOpen } = options;
   // A cluster rejects a script whose keys are in different slots.
   if (client.isCluster) return 'conclusive';
-  let names: KeyNames;
-  try {
-    names = getKeyNames(toStoreKey(namespace, PROBE_KEY));
-  } catch {
-    // `keyOf` may refuse keys that it does not know. If it refuses the test lock too, that check reports the error.
-    return 'inconclusive';
-  }
-  return await shardProbe.run(client, names);
+  const names = findProbeNames(options, namespace);
+  return names ? await shardProbe.run(client, names, onWarning, assertOpen) : 'inconclusive';
+}
+
+/** Names a probe's keys after a lock in `namespace`, to which the user may be restricted. */
+function findProbeNames({ getKeyNames }: StartupCheckOptions, namespace: string): KeyNames | undefined {
+  // `keyOf` may refuse keys that it does not know. If it refuses the test lock too, that check reports the error.
+  return ignoreErrors(() => getKeyNames(toStoreKey(namespace, PROBE_KEY)));
 }
 
 /** Runs beside the probe if possible, so that a distant server is still refused within the operation timeout. */
 async function checkMasters(options: StartupCheckOptions, probing: Promise<ProbeResult>): Promise<void> {
-  const { client, shardProbe } = options;
+  const { client, shardProbe, assertOpen } = options;
   // twemproxy closes the connection on INFO. A server that passes the driver's ready check does not.
   if (!client.options.enableReadyCheck) await probing;
   const masters = 'nodes' in client ? client.nodes('master') : [client];
   try {
     for (const master of masters) {
+      assertOpen();
       if (!shardProbe.hasShards) await checkInfo(master, options);
       // If ioredis cannot select the database, it silently uses database 0. Selecting it again exposes the error.
       if (master.options.db) await master.call('select', master.options.db);
@@ -89,10 +99,13 @@ async function checkMasters(options: StartupCheckOptions, probing: Promise<Probe
 }
 
 /** Checks the version, the cluster mode, the eviction policy and the clock of one server, unless INFO is denied. */
-async function checkInfo(master: RedisClient, { client, strict, onWarning }: StartupCheckOptions): Promise<void> {
+async function checkInfo(master: RedisClient, options: StartupCheckOptions): Promise<void> {
+  const { client, strict, isLate, onWarning, assertOpen } = options;
+  const mayBeProxy = !client.isCluster && !client.options.enableReadyCheck;
   const sentAt = Date.now();
-  const info = await readInfo(master);
+  const info = await (isLate && mayBeProxy ? readInfoInScript(options) : readInfo(master));
   const receivedAt = Date.now();
+  assertOpen();
   if (info === '') return;
   const version = getInfoField(info, 'redis_version').split('.').map(Number);
   if (isTooOld(version))
@@ -106,7 +119,7 @@ async function checkInfo(master: RedisClient, { client, strict, onWarning }: Sta
     const warning =
       `Redis may evict locks, because its maxmemory-policy is ${policy}. ` +
       'Set the policy to noeviction, or use another server for locks. To move the locks, stop the old processes first.';
-    if (strict) throw createStartupError(warning);
+    if (strict && !isLate) throw createStartupError(warning);
     onWarning('redis-eviction', warning);
   }
   const serverMicros = getInfoField(info, 'server_time_usec');
@@ -129,6 +142,20 @@ async function readInfo(master: RedisClient): Promise<string> {
     return String(await master.call('info').catch(ignoreIfDenied));
   } catch (error) {
     throw isInfoRefusal(error) ? addProxyAdvice(toBackendError(error)) : error;
+  }
+}
+
+/** Behind a twemproxy that the probe has missed, a plain INFO would leave a running application without a connection. */
+async function readInfoInScript(options: StartupCheckOptions): Promise<string> {
+  const { client, getKeyNames, namespace } = options;
+  // A proxy needs a key to route the script.
+  const { lock } = findProbeNames(options, namespace) ?? getKeyNames(PROBE_KEY);
+  try {
+    return String(await client.eval(INFO_SOURCE, 1, lock));
+  } catch (error) {
+    if (isOutage(toBackendError(error))) throw error;
+    // An ACL or a compatible server may forbid INFO in scripts.
+    return '';
   }
 }
 
@@ -180,7 +207,7 @@ async function checkSlots(client: RedisClient, onWarning: OnWarning): Promise<vo
  * @returns `false` if the user may not access the keys of the probe
  */
 async function checkPrivileges(options: StartupCheckOptions, probe: KeyNames): Promise<boolean> {
-  const { client, operations, assertOpen } = options;
+  const { operations, assertOpen } = options;
   const [holder, waiter] = [randomUUID(), randomUUID()];
   const request = { leaseMs: 1_000, turns: 1 };
   try {
@@ -189,7 +216,7 @@ async function checkPrivileges(options: StartupCheckOptions, probe: KeyNames): P
       operations.acquire(probe, { ...request, owner: holder }, 0),
       operations.acquire(probe, { ...request, owner: waiter }, request.leaseMs),
     ]);
-    assertOpen?.();
+    assertOpen();
     await Promise.all([
       held.granted && operations.renew(probe, held.value.text, request.leaseMs),
       operations.leave(probe, holder),
@@ -198,7 +225,7 @@ async function checkPrivileges(options: StartupCheckOptions, probe: KeyNames): P
     return true;
   } catch (error) {
     if (isKeyDenied(getCauseText(error))) return false;
-    const denied = isCommandDenied(getCauseText(error)) ? await findDeniedCommands(client, probe) : [];
+    const denied = isCommandDenied(getCauseText(error)) ? await findDeniedCommands(options, probe) : [];
     if (denied.length === 0) throw error;
     throw createStartupError(
       `The Redis user is not allowed to run ${denied.join(', ')}. SECURITY.md lists the required privileges.`,
@@ -207,7 +234,10 @@ async function checkPrivileges(options: StartupCheckOptions, probe: KeyNames): P
 }
 
 /** Tries each command directly, because a script's ACL error does not say which command was denied. */
-async function findDeniedCommands(client: RedisClient, { all: [lock, , queue, waiters] }: KeyNames): Promise<string[]> {
+async function findDeniedCommands(
+  { client, assertOpen }: StartupCheckOptions,
+  { all: [lock, , queue, waiters] }: KeyNames,
+): Promise<string[]> {
   const commands: readonly (readonly [string, ...(string | number)[]])[] = [
     ['time'],
     ['mget', lock],
@@ -228,6 +258,7 @@ async function findDeniedCommands(client: RedisClient, { all: [lock, , queue, wa
   ];
   const denied: string[] = [];
   for (const [command, ...args] of commands) {
+    assertOpen();
     const reply = await client.call(command, ...args).catch((error: unknown) => String(error));
     if (isCommandDenied(reply)) denied.push(command);
   }

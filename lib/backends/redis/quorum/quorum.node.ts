@@ -5,7 +5,8 @@ import { createKeyNames, type KeyNames } from '../protocol/key-names.js';
 import { type AcquireReply, LockOperations } from '../protocol/lock.operations.js';
 import { addProxyAdvice, isInfoRefusal } from '../protocol/proxy-advice.js';
 import { ShardProbe } from '../protocol/shard-probe.js';
-import { runStartupChecks } from '../protocol/startup-checks.js';
+import { StartupChecker } from '../protocol/startup-checker.js';
+import { type CheckRun, runStartupChecks } from '../protocol/startup-checks.js';
 import type { RedisClient } from '../client/redis.client.js';
 import type { ClientSource } from '../client/client.source.js';
 import { RedisConnections } from '../connections/redis.connections.js';
@@ -29,11 +30,12 @@ export class QuorumNode {
   readonly #client: RedisClient;
   readonly #operations: LockOperations;
   readonly #unwatch: () => void;
-  #startupChecks: Promise<void> | undefined;
+  readonly #checker: StartupChecker;
   /** Why the connection closed. `undefined` while connected, and during the first connection attempt. */
   #connectionError: Error | undefined;
-  readonly #onWarning: OnWarning = (id, message) => this.settings.onWarning(id, `${this.#name}: ${message}`);
-  readonly #shardProbe = new ShardProbe(this.#onWarning);
+  readonly #onWarning: OnWarning = (id, message, effects) =>
+    this.settings.onWarning(id, `${this.#name}: ${message}`, effects);
+  readonly #shardProbe = new ShardProbe();
 
   constructor(
     private readonly index: number,
@@ -53,6 +55,7 @@ export class QuorumNode {
       disconnectCount: () => this.#connections.disconnectCount,
       mayHaveShards: () => this.#shardProbe.mayHaveShards,
     });
+    this.#checker = new StartupChecker(client, (run) => this.#runStartupChecks(run), this.#onWarning);
     this.#unwatch = this.#watchConnection();
   }
 
@@ -101,10 +104,10 @@ export class QuorumNode {
   /** Also runs the startup checks on the first call, and again after a failed call. */
   async ping(namespace = ''): Promise<void> {
     try {
-      await (this.#startupChecks ??= this.#runStartupChecks(namespace));
+      await this.#checker.check(namespace);
       await this.#client.call('ping');
     } catch (error) {
-      this.#startupChecks = undefined;
+      this.#checker.reset();
       if (isLockError(error)) throw this.createFailure(error);
       const failure = toBackendError(error);
       const mayBeProxy = !this.source.userClient && isInfoRefusal(this.#connections.connectionError ?? error);
@@ -119,6 +122,7 @@ export class QuorumNode {
   }
 
   async close(): Promise<void> {
+    this.#checker.close();
     this.#unwatch();
     await this.#connections.close();
   }
@@ -137,15 +141,17 @@ export class QuorumNode {
     return this.createFailure(readOnlyError ? toBackendError(timeout, undefined, readOnlyError) : timeout);
   }
 
-  async #runStartupChecks(namespace: string): Promise<void> {
+  async #runStartupChecks(run: CheckRun): Promise<void> {
     await runStartupChecks({
+      ...run,
       client: this.#client,
       operations: this.#operations,
       shardProbe: this.#shardProbe,
-      getKeyNames: (key) => this.#getKeyNames(key),
-      namespace,
+      getKeyNames: (key) => {
+        run.assertOpen();
+        return this.#getKeyNames(key);
+      },
       strict: false,
-      onWarning: this.#onWarning,
     });
   }
 
@@ -168,6 +174,7 @@ export class QuorumNode {
     const listeners: Record<string, (error: Error) => void> = {
       ready: () => {
         lastError = this.#connectionError = undefined;
+        this.#checker.onReady();
       },
       close: () => {
         this.#connectionError = lastError ?? new Error('Connection is closed.');

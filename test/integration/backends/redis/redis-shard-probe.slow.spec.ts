@@ -199,7 +199,7 @@ it('waits for the first connection of a client that resends nothing, as in a quo
   proxy.refuse();
   const client = new Redis(proxy.url, { autoResendUnfulfilledCommands: false }).on('error', () => undefined);
   const names = createKeyNames('k', 'lock:k', { isCluster: false, keyPrefix: '' });
-  const probing = Promise.allSettled([new ShardProbe(() => undefined).run(client, names)]);
+  const probing = Promise.allSettled([new ShardProbe().run(client, names, () => undefined)]);
   await new Promise((resolve) => client.once('reconnecting', resolve));
   await proxy.heal();
   const results = await probing;
