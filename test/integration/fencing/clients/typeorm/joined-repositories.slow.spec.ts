@@ -184,7 +184,7 @@ describe.each(FIXTURE_ENGINES)("TypeORM's repositories in a fenced transaction o
     it('fails the call if another one overlaps', () =>
       expectRefusal(
         () => Promise.allSettled([nest((a) => add(2, a).then(decline)), nest((b) => add(4, b))]),
-        /overlapped/,
+        /overlapped.* one after the other/,
       ));
 
     it('fails the call if it begins during a query', () =>

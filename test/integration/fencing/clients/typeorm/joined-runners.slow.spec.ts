@@ -143,6 +143,35 @@ describe.each(FIXTURE_ENGINES)('a joined query runner on %s', (engine) => {
       expect(await readIds()).toEqual(ids);
     });
 
+    it.each<[string, () => Promise<unknown>]>([
+      ["a repository's read", () => source.getRepository(Stock).count()],
+      ["a repository's save()", () => save(source, 2)],
+      ["another runner's query", () => useRunner((other) => other.query('SELECT 1'))],
+      ["the data source's transaction()", () => source.transaction(readIds)],
+    ])('refuses %s although it is awaited, and advises the runner', async (_, query) => {
+      const call = runConnected(async (runner) => {
+        await runner.startTransaction();
+        await save(runner, 1);
+        await query();
+        await runner[end]();
+      });
+      await expect(call).rejects.toThrow(/startTransaction\(\).* only through that runner and its `manager`/);
+      await expect(call).rejects.not.toThrow('Await them');
+      expect(await readIds()).toEqual([]);
+    });
+
+    it('allows queries through the runner and its manager, and through a repository afterwards', async () => {
+      await runConnected(async (runner) => {
+        await runner.startTransaction();
+        await runner.manager.transaction((manager) => save({ manager }, 1));
+        expect(await runner.query('SELECT id FROM stock')).toEqual([{ id: 1 }]);
+        expect(await runner.manager.getRepository(Stock).count()).toBe(1);
+        await runner[end]();
+        expect(await readIds()).toEqual(ids);
+      });
+      expect(await readIds()).toEqual(ids);
+    });
+
     it('may be released while its transaction is ending', async () => {
       await runConnected(async (runner) => {
         await runner.startTransaction();
