@@ -7,6 +7,7 @@ import { AppModule } from './app.module.js';
 import { type Configuration, loadConfiguration } from './configuration.js';
 import { useWaitingRoom } from './gateway/waiting-room.js';
 import { WorkerPool } from './gateway/worker-pool.service.js';
+import { GRACEFUL_SHUTDOWN } from './shutdown.js';
 import { startWorker } from './start-worker.js';
 
 /** On these signals, running orders finish and release their locks. */
@@ -23,7 +24,7 @@ async function bootstrap(): Promise<void> {
 async function serveMessages({ HOST, PORT }: Configuration): Promise<void> {
   const app = await NestFactory.createMicroservice<MicroserviceOptions>(AppModule, {
     transport: Transport.TCP,
-    options: { host: HOST, port: PORT },
+    options: { host: HOST, port: PORT, ...GRACEFUL_SHUTDOWN },
   });
   app.enableShutdownHooks(SHUTDOWN_SIGNALS);
   await app.listen();

@@ -8,6 +8,7 @@ import { HealthController } from './health.controller.js';
 import { OrdersModule } from './orders/orders.module.js';
 import { PendingOrdersJob } from './orders/pending-orders.job.js';
 import { ProbeController } from './probe.controller.js';
+import { SHUTDOWN_TIMEOUT_MS } from './shutdown.js';
 
 /** The order microservice. It has the database, the locks and the job. */
 @Module({
@@ -23,6 +24,8 @@ import { ProbeController } from './probe.controller.js';
         strict: true,
         // Lets MySQL end the transaction of a paused process.
         mysqlIdleTimeout: true,
+        // Lets running payments finish, including those of the job.
+        shutdown: { drain: SHUTDOWN_TIMEOUT_MS },
       }),
     }),
     EventEmitterModule.forRoot(),

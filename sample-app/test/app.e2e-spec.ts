@@ -1,6 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { runInThisContext } from 'node:vm';
 import type { INestApplication } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import request from 'supertest';
@@ -8,6 +9,22 @@ import { DataSource } from 'typeorm';
 import { AppModule } from '../src/app.module.js';
 import { startWorker } from '../src/start-worker.js';
 import { Stock } from '../src/stock/stock.entity.js';
+
+// `strict` does not refuse every unsafe mistake, so these tests fail on the remaining warnings.
+// Jest's own `process` is a copy, which receives none.
+const realProcess = runInThisContext('process') as NodeJS.Process;
+const unsafeWarnings: string[] = [];
+
+function collectUnsafe(warning: Error & { unsafe?: boolean }): void {
+  if (warning.unsafe) unsafeWarnings.push(warning.message);
+}
+
+realProcess.on('warning', collectUnsafe);
+afterAll(async () => {
+  await new Promise((resolve) => realProcess.nextTick(resolve));
+  realProcess.off('warning', collectUnsafe);
+  expect(unsafeWarnings).toEqual([]);
+});
 
 describe('POST /orders', () => {
   let folder: string;

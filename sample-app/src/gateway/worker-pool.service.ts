@@ -3,7 +3,10 @@ import { TimeoutError } from 'rxjs';
 import { withTimeout } from '../with-timeout.js';
 import { WorkerClient } from './worker.client.js';
 
-/** Longer than a worker's wait for a lock (15 s), so that the worker's own timeout error arrives first. */
+/**
+ * Longer than a worker's wait for a lock (15 s), so that the worker's own timeout error arrives first. An order with
+ * several waits or a slow payment can finish after this time, which is safe only because orders are idempotent.
+ */
 const REPLY_TIMEOUT_MS = 20_000;
 
 /**
