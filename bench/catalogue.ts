@@ -1,6 +1,7 @@
 import { crowd } from './crowd/crowd.bench.js';
 import { loadBenchmarks } from './load/load.bench.js';
 import { lockedRoute } from './locked-route/locked-route.bench.js';
+import { redisMigration } from './migration/migration.bench.js';
 import { moduleCost } from './module-cost/module-cost.bench.js';
 import { mongodbUncontended } from './mongodb/mongodb.bench.js';
 import { curator, redisson } from './peers/peers.bench.js';
@@ -22,6 +23,8 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   'redis-contended': redisContended(),
   'redis-module-cost': moduleCost(),
   'redis-locked-route': lockedRoute(),
+  'redis-migration-burst': redisMigration({ callers: 40, periodMs: 2_000, workMs: 100 }),
+  'redis-migration-steady': redisMigration({ callers: 240, periodMs: 15_000, workMs: 50 }),
   'fence-round-trips': fenceRoundTrips,
   'postgres-sale': sqlSale('postgres'),
   'mariadb-sale': sqlSale('mariadb'),

@@ -85,11 +85,11 @@ function createTask(name: string): Task {
     run: async () => {
       const bench = getBenchmark(name, compareWith);
       const rows = await measureCases(bench, { rounds, scale, only });
-      printSamples(rows, bench.better, all);
+      printSamples(rows, bench, all);
       for (const own of listOwnCases(bench)) {
         const labels = [...compareWith.map((path) => getBuildLabel(own, path)), own];
         const builds = labels.flatMap((label) => rows.filter((row) => row.case === label));
-        if (builds.length > 1) printSamples(builds, bench.better, all);
+        if (builds.length > 1) printSamples(builds, bench, all);
       }
     },
   };

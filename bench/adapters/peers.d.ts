@@ -1,5 +1,5 @@
-// The parts of other lock libraries that we use. redlock, which the migration spec imports, has no usable types. Verrou is
-// only installed by `npm run bench`, and the benchmarks must type-check without it.
+// The parts of other lock libraries that we use. redlock, which the migration spec imports, has no usable types. Verrou and
+// murlock are only installed by `npm run bench`, and the benchmarks must type-check without them.
 declare module 'redlock' {
   import type { Redis } from 'ioredis';
 
@@ -39,4 +39,18 @@ declare module '@verrou/core' {
 
 declare module '@verrou/core/drivers/redis' {
   export function redisStore(options: { readonly connection: import('ioredis').Redis }): object;
+}
+
+declare module 'murlock' {
+  export const MurLockModule: {
+    forRoot(options: {
+      readonly redisOptions: { readonly url: string };
+      readonly wait: number;
+      readonly maxAttempts: number;
+      readonly logLevel: 'error';
+    }): import('@nestjs/common').DynamicModule;
+  };
+  export class MurLockService {
+    runWithLock<T>(key: string, releaseTime: number, wait: number | undefined, work: () => Promise<T>): Promise<T>;
+  }
 }

@@ -39,7 +39,7 @@ export function createPageTasks(entries: readonly PlanEntry[], { getBenchmark, r
     saved.set(name, result);
     writeResult(name, result);
     formatFiles([getResultFile(name)]);
-    printSamples(result.rows, bench.better, false);
+    printSamples(result.rows, bench, false);
   };
 
   return scheduleRuns(entries)

@@ -14,13 +14,14 @@ import {
 import { median } from './statistics.js';
 
 /**
- * Prints the median of each metric, and its ratio to the first case unless a call of either case has failed.
+ * Prints the median of each metric, and its ratio to the first case unless the cases are independent, or a call of
+ * either case has failed.
  *
  * @param all whether to show all variants of each case instead of only the best
  */
-export function printSamples(rows: readonly Samples[], better: Benchmark['better'], all: boolean): void {
+export function printSamples(rows: readonly Samples[], { better, hasIndependentCases }: Benchmark, all: boolean): void {
   const best = selectBestVariants(rows, better);
-  const [baseline] = best;
+  const baseline = hasIndependentCases ? undefined : best[0];
   const names = [...new Set(rows.flatMap(({ metrics }) => Object.keys(metrics)))];
   const table = new Table({ head: ['', ...names], style: { head: [], border: [] } });
   for (const row of all ? rows : best) {
@@ -34,5 +35,6 @@ export function printSamples(rows: readonly Samples[], better: Benchmark['better
     });
     table.push([getLabel(row), ...cells]);
   }
-  console.log(`${table.toString()}\nMedians. Below each: its ratio to the first case, with the range of the rounds.`);
+  const legend = baseline ? ' Below each: its ratio to the first case, with the range of the rounds.' : '';
+  console.log(`${table.toString()}\nMedians.${legend}`);
 }
