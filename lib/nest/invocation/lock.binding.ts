@@ -33,7 +33,7 @@ export function getBoundLockService(instance: object): unknown {
 
 function findLockService(instance: unknown): unknown {
   if (instance === undefined || instance === null) return undefined;
-  return getBoundLockService(instance) ?? getBoundLockService(getProvidedInstance(instance) as object);
+  return getBoundLockService(instance) ?? getBoundLockService(getProvidedInstance(instance));
 }
 
 /**

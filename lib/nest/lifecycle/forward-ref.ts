@@ -8,8 +8,9 @@
  */
 
 import type { ModuleRef } from '@nestjs/core';
-import { intercept, type Method } from '../../core/util/intercept.js';
+import { addInterceptor, type Method } from '../../core/util/intercept.js';
 import { isObject } from '../../core/util/is-object.js';
+import { getBoundLockService } from '../invocation/lock.binding.js';
 import { recordCopy } from '../metadata/instance-copies.js';
 import { getLockedMethods } from '../metadata/lock.metadata.js';
 
@@ -17,11 +18,18 @@ interface CopiedProvider {
   metatype: new (...args: unknown[]) => object;
 }
 
+const patchedPrototypes = new WeakSet<object>();
+
 /** Call this before the application constructs its locked classes. */
 export function trackCopiedInstances(moduleRef: ModuleRef): void {
   const injector: unknown = Reflect.get(moduleRef, 'injector');
+  if (!isObject(injector)) return;
+
   // An application has several injectors, such as those for requests and for lazily loaded modules.
-  if (isObject(injector)) intercept(Object.getPrototypeOf(injector) as object, 'instantiateClass', instantiate);
+  const prototype = Object.getPrototypeOf(injector) as object;
+  if (patchedPrototypes.has(prototype)) return;
+  patchedPrototypes.add(prototype);
+  addInterceptor(prototype, 'instantiateClass', instantiate);
 }
 
 function instantiate(args: unknown[], proceed: Method): unknown {
@@ -39,13 +47,15 @@ function instantiate(args: unknown[], proceed: Method): unknown {
     },
   });
 
+  const onCreated = (copy: unknown): void => {
+    // A constructor that calls `bindLocks(this)` has chosen its own LockService.
+    if (original && isObject(copy) && getBoundLockService(original) === undefined) recordCopy(original, copy);
+  };
+
   try {
     const creating = proceed(...args);
     // The injector's caller handles a rejection.
-    Promise.resolve(creating).then(
-      (copy) => original && recordCopy(original, copy),
-      () => undefined,
-    );
+    Promise.resolve(creating).then(onCreated, () => undefined);
     return creating;
   } finally {
     provider.metatype = metatype;

@@ -11,7 +11,7 @@ import type { OnUnavailable, Settings, Taken, UnavailableOption, UsingOptions } 
 import { prepare } from '../../core/contract/prepare.js';
 import type { BatchOption, DecoratorOptions, OnBusy, TickOptions, TransactionOption } from './decorator.options.js';
 import { DEFAULT_BACKEND } from './default-backend.js';
-import { getProvidedInstance } from './instance-copies.js';
+import { resolveOnInstance } from './instance-copies.js';
 import { type JobRule, type KeyResolver, parseJobOptions } from './job.rule.js';
 import { parseBatchOption, parsePermits, parseTransactionOption } from './option.parsers.js';
 import { PresetRule } from './preset.rule.js';
@@ -181,7 +181,7 @@ export class LockRule {
     let settings = this.getSettings(locker);
     const getPermits = this.#getPermits;
     if (getPermits) {
-      const permits = getPermits.call(getProvidedInstance(self), ...args);
+      const permits = resolveOnInstance(getPermits, self, args, this.label);
       settings = { ...settings, permits: parsePermits(permits, settings.label) };
     }
     const onBusy = this.#onBusy;

@@ -5,7 +5,7 @@ import { forwardRef, Inject, Injectable, type INestApplicationContext, type Prov
 import { DiscoveryService, ModulesContainer } from '@nestjs/core';
 import { Test } from '@nestjs/testing';
 import { currentLease, Locked, LockModule } from 'nestjs-locked';
-import { provideFakeLocks } from 'nestjs-locked/testing';
+import { bindLocks, provideFakeLocks } from 'nestjs-locked/testing';
 import { boot, callWhileHeldAndFree, getResultOrCode } from '../../support/nest/application.js';
 
 describe('a service whose constructor uses forwardRef()', () => {
@@ -116,19 +116,14 @@ describe('a service whose constructor uses forwardRef()', () => {
     expect(await callWhileHeldAndFree(app, 'order', onPaid)).toEqual(LOCKED);
   });
 
-  it('builds keys and permits from the provided instance, which alone has run onModuleInit()', async () => {
+  describe('with a key and permits that depend on the instance', () => {
     @Injectable()
     class Exports {
-      region = 'none';
-      limit = 0;
-      readonly onRequest = () => this.run();
+      region = 'us';
+      limit = 2;
+      readonly onRequest = (change = {}) => Object.assign(this, change).run();
 
       constructor(@Inject(forwardRef(() => Payments)) readonly payments: unknown) {}
-
-      onModuleInit(): void {
-        this.region = 'eu';
-        this.limit = 2;
-      }
 
       @Locked(
         function (this: Exports) {
@@ -144,8 +139,28 @@ describe('a service whose constructor uses forwardRef()', () => {
         return Promise.resolve(currentLease().key);
       }
     }
-    const app = await start(Payments, Exports);
-    expect(await app.get(Exports).onRequest()).toBe('eu');
+
+    it('locks while the original and the copy agree', async () => {
+      const app = await start(Payments, Exports);
+      expect(await app.get(Exports).onRequest()).toBe('us');
+    });
+
+    it.each([{ region: 'eu' }, { limit: 3 }])('refuses the call if only one of them has %j', async (change) => {
+      const withChangedOriginal = (await start(Payments, Exports)).get(Exports);
+      await expect(withChangedOriginal.onRequest(change)).rejects.toThrow(/ambiguous.*forwardRef\(\)/);
+
+      const changedCopy = Object.assign((await start(Payments, Exports)).get(Exports), change);
+      expect(await getResultOrCode(changedCopy.onRequest)).toBe('LOCK_NOT_BOUND');
+      expect(await changedCopy.run()).toBe(changedCopy.region);
+    });
+
+    it('ignores the copy if the constructor has bound the original', async () => {
+      class BoundExports extends Exports {
+        readonly bound: unknown = bindLocks(this);
+      }
+      const app = await start(Payments, BoundExports);
+      expect(await app.get(BoundExports).onRequest({ region: 'eu' })).toBe('eu');
+    });
   });
 
   it('leaves the class of its provider as it was, and reports the error of its constructor', async () => {
