@@ -15,7 +15,8 @@ export interface Credentials {
 /**
  * Returns the current credentials. It is called before each connection attempt, and simultaneous attempts share one
  * call, so cache a secret that is expensive to fetch. An open connection keeps its login. On MySQL, the function is
- * also called after a statement is denied, and the connection is replaced if the user has changed.
+ * also called after a statement is denied, and the connection is replaced if the user has changed. While MySQL is
+ * unavailable, a result is reused for up to 200 ms.
  *
  * If the function throws, returns anything else, or takes more than half of `operationTimeout`, the attempt fails with
  * a transient `LockBackendError`. That error omits the function's own, which may quote a secret. A Redis cluster

@@ -80,11 +80,16 @@ describe('a service whose constructor uses forwardRef()', () => {
   it.each<[string, (running: INestApplicationContext) => Provider]>([
     ['its own dependency', () => Payments],
     ['a dependency from that application', (running) => ({ provide: Payments, useValue: running.get(Payments) })],
-    ['the same, from a factory', (running) => ({ provide: Payments, useFactory: () => running.get(Payments) })],
+    [
+      'the same, from a factory',
+      (running) => ({ provide: Payments, useFactory: (): unknown => running.get(Payments) }),
+    ],
   ])('does not lock in a running application while another starts with %s', async (_, providePayments) => {
     const running = await start();
     let result: unknown;
-    events.once('constructed', (onPaid: () => unknown) => (result = getResultOrCode(onPaid)));
+    events.once('constructed', (onPaid: () => unknown) => {
+      result = getResultOrCode(onPaid);
+    });
     await start(providePayments(running));
     expect(await result).toBe('LOCK_NOT_BOUND');
   });
@@ -145,7 +150,7 @@ describe('a service whose constructor uses forwardRef()', () => {
       expect(await app.get(Exports).onRequest()).toBe('us');
     });
 
-    it.each([{ region: 'eu' }, { limit: 3 }])('refuses the call if only one of them has %j', async (change) => {
+    it.each<object>([{ region: 'eu' }, { limit: 3 }])('refuses the call if only one of them has %j', async (change) => {
       const withChangedOriginal = (await start(Payments, Exports)).get(Exports);
       await expect(withChangedOriginal.onRequest(change)).rejects.toThrow(/ambiguous.*forwardRef\(\)/);
 
