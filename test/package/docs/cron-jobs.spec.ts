@@ -14,6 +14,8 @@ import { importCode, replacePassage } from './import-example.js';
 allowWarnings(/^\[Cron\] Missed execution deadline/);
 // One test calls a job in place of its timer.
 allowWarnings(/^NESTJS_LOCKED_JOB SettlementService\.settle was called directly/);
+// The guide's wrong example with a plain lock.
+allowWarnings(/These @Cron methods wait for their lock/);
 
 interface Example {
   readonly AppModule: Type;

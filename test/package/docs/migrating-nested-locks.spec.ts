@@ -16,6 +16,11 @@ import { importCode, replacePassage } from './import-example.js';
 const [EXAMPLE = ''] = await readCodeBlocks('docs/recipes/migrating.md', 'Keep the order of nested locks');
 const OUTER_LOCK = /@Locked\('wallet:.*/;
 const TIMEOUT_MS = 60_000;
+/**
+ * An array first tries all its keys at once, and gives them back if one is busy. That attempt and its cleanup may each
+ * be sent twice, to load their script. Only afterwards does the call hold one key while it polls for the next.
+ */
+const MAX_REQUESTS_BEFORE_POLLING = 4;
 
 @Injectable()
 class Wallets {
@@ -92,14 +97,15 @@ async function clickTwice(code: string) {
   const wallet = await redlock.acquire(['wallet:1'], TIMEOUT_MS);
   const monitor = await client.monitor();
   cleanups.push(() => monitor.disconnect());
-  const walletRequested = new Promise<void>((resolve) => {
-    monitor.on('monitor', (_time: string, args: string[]) => {
-      if (args.includes('wallet:1')) resolve();
+  const walletPolled = new Promise<void>((resolve) => {
+    let requests = 0;
+    monitor.on('monitor', (_time: string, args: string[], source: string) => {
+      if (source !== 'lua' && args.includes('wallet:1') && ++requests > MAX_REQUESTS_BEFORE_POLLING) resolve();
     });
   });
 
   const finishOld = async () => {
-    await walletRequested;
+    await walletPolled;
     try {
       await redlock.using(['order:7'], TIMEOUT_MS, () => Promise.resolve());
     } finally {

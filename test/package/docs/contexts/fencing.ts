@@ -1,11 +1,13 @@
 import { Module } from '@nestjs/common';
 import type { Lease } from 'nestjs-locked';
-import type { Client } from 'pg';
+import type { Client, Pool } from 'pg';
 
 export * from './any.js';
 
 export declare const lease: Lease;
 export declare const client: Client;
+export declare const pool: Pool;
+export declare const contract: object;
 
 /** An imitation of the part of a generated Prisma client that the page uses. */
 class PrismaTransaction {
