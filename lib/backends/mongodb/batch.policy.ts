@@ -1,0 +1,38 @@
+import { systemClock } from '../../core/time/clock.js';
+import { ExpiringMap } from '../../core/time/expiring-map.js';
+
+/** This is shorter than the time to a default lease's first renewal, so one conflict does not keep that out of a batch. */
+const CONTENDED_MS = 2_000;
+/** After this time, a suspect record or a server that refused a batch gets another try. */
+const RETRY_AFTER_MS = 60_000;
+
+/** Decides which records may share a command, so that one does not delay the others. */
+export class BatchPolicy {
+  readonly #contended = new ExpiringMap<true>();
+  readonly #suspects = new ExpiringMap<true>();
+  #refusedUntil = -Infinity;
+
+  allows(id: string): boolean {
+    // If another write follows a batch, a lock record still shows whether the swap was applied, but a mark does not.
+    if (!id.startsWith('lock:')) return false;
+    return !this.#contended.has(id) && !this.#suspects.has(id) && systemClock.mono() >= this.#refusedUntil;
+  }
+
+  /** Another process uses the record. One conflict would cost a whole batch a second round trip. */
+  noteContention(id: string): void {
+    this.#contended.set(id, true, systemClock.mono() + CONTENDED_MS);
+  }
+
+  /** A batch had no result for the record. It may be the one that blocked or failed the batch. */
+  suspect(id: string): void {
+    this.#suspects.set(id, true, systemClock.mono() + RETRY_AFTER_MS);
+  }
+
+  noteAppliedSwap(id: string): void {
+    this.#suspects.take(id);
+  }
+
+  noteRefusal(): void {
+    this.#refusedUntil = systemClock.mono() + RETRY_AFTER_MS;
+  }
+}

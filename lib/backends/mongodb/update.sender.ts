@@ -1,0 +1,96 @@
+import { LockShutdownError } from '../../core/contract/errors.js';
+import { TIMEOUT_SHARES } from '../../core/contract/timeout-shares.js';
+import type { SwapRequest, SwapResult } from '../compare-and-swap/adapter.js';
+import { BatchPolicy } from './batch.policy.js';
+import { updateMany, type UpdateResult } from './bulk.update.js';
+import { CommandBatcher } from './command.batcher.js';
+import { DurableWriter } from './durable.writer.js';
+import { type LockDocument, READ_STAGE, toRecord, toSwapStages, type Update } from './lock.document.js';
+import { BACKEND_NAME, isTimeLimitExceeded, toBackendError } from './mongodb.errors.js';
+import type { LockCollection } from './mongodb.source.js';
+
+/** Runs an operation with a timeout, and converts its errors. */
+type Run = <T>(operation: (collection: LockCollection, timeoutMs: number) => Promise<T>) => Promise<T>;
+
+/** Sends each read and swap alone or in a batch, until it is closed. */
+export class UpdateSender {
+  readonly #writer = new DurableWriter();
+  readonly #policy = new BatchPolicy();
+  // A read always needs the `find` that a batch of swaps can usually do without.
+  readonly #reads = this.#createBatcher();
+  readonly #swaps = this.#createBatcher();
+  #isClosed = false;
+
+  constructor(private readonly run: Run) {}
+
+  async read(id: string): Promise<LockDocument> {
+    const result = this.#mayBatch(id) ? await this.#reads.send({ id }) : undefined;
+    return typeof result === 'object' ? result : this.#sendOne({ id });
+  }
+
+  async swap(request: SwapRequest): Promise<SwapResult> {
+    const { id, version, expectedVersion } = request;
+    const result = await (this.#mayBatch(id) ? this.#swaps.send(request) : this.#sendOne(request));
+    if (typeof result === 'string') return { outcome: result };
+
+    const current = toRecord(result);
+    if (current?.version === version) {
+      this.#policy.noteAppliedSwap(id);
+      return { outcome: 'applied', writtenAt: current.writtenAt };
+    }
+    // A swap that expects no record may only have missed the cache.
+    if (expectedVersion !== undefined) this.#policy.noteContention(id);
+    return { outcome: 'conflict', current };
+  }
+
+  /** Refuses further commands, because they would reopen the connections. */
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  #mayBatch(id: string): boolean {
+    // A shard that hangs would hold up the keys of the others.
+    return !this.#writer.mayHaveShards && this.#policy.allows(id);
+  }
+
+  #createBatcher(): CommandBatcher<Update, UpdateResult> {
+    return new CommandBatcher<Update, UpdateResult>({
+      sendOne: (update) => this.#sendOne(update),
+      sendMany: (batch) => this.#sendMany(batch),
+    });
+  }
+
+  async #sendOne(update: Update): Promise<LockDocument> {
+    this.#assertOpen();
+    const pipeline = [...toSwapStages(update), READ_STAGE];
+    const document = await this.run((collection, timeoutMs) =>
+      this.#writer.upsert(collection, update.id, pipeline, timeoutMs),
+    );
+    return document as LockDocument;
+  }
+
+  async #sendMany(batch: readonly Update[]): Promise<UpdateResult[]> {
+    this.#assertOpen();
+    const results = await this.run(async (collection, timeoutMs) => {
+      try {
+        return await updateMany(this.#writer, collection, batch, Math.ceil(TIMEOUT_SHARES.mongodbBatch * timeoutMs));
+      } catch (cause) {
+        const error = toBackendError(cause, collection.collectionName);
+        // An outage says nothing about the records, and the renewals need batches to catch up after it.
+        if (error.transient && !isTimeLimitExceeded(error)) throw error;
+        if (!error.transient) this.#policy.noteRefusal();
+        // Some statements may have run. Single requests find that out, and report an error that persists.
+        return batch.map((): UpdateResult => 'unknown');
+      }
+    });
+
+    for (const [index, { id }] of batch.entries()) {
+      if (results[index] === 'unknown') this.#policy.suspect(id);
+    }
+    return results;
+  }
+
+  #assertOpen(): void {
+    if (this.#isClosed) throw new LockShutdownError({ backend: BACKEND_NAME });
+  }
+}
