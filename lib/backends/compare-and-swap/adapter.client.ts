@@ -8,6 +8,9 @@ import type { CompareAndSwapSettings } from './compare-and-swap.options.js';
 const MIN_TIME_MS = 1e12;
 const MAX_TIME_MS = 9e12;
 
+/** The key of an internal property of an adapter: whether its requests share commands under load. */
+export const SENDS_BATCHES = Symbol('sends batches');
+
 /**
  * Calls an adapter from its `prepare` to its `close`, times out each request, and validates the replies. A reply with a
  * wrong unit or type could otherwise end a lease early.
@@ -22,13 +25,17 @@ export class AdapterClient {
 
   /** @param previousClose settles when the previous client of this adapter has closed it */
   constructor(
-    private readonly adapter: CompareAndSwapAdapter,
+    private readonly adapter: CompareAndSwapAdapter & { readonly [SENDS_BATCHES]?: boolean },
     private readonly settings: CompareAndSwapSettings,
     private readonly previousClose: Promise<unknown> | undefined,
   ) {}
 
   get name(): string {
     return this.adapter.name;
+  }
+
+  get sendsBatches(): boolean {
+    return this.adapter[SENDS_BATCHES] === true;
   }
 
   get timeoutMs(): number {

@@ -23,6 +23,11 @@ export class UpdateSender {
 
   constructor(private readonly run: Run) {}
 
+  /** Behind mongos, a shard that hangs would hold up the keys of the others. */
+  get sendsBatches(): boolean {
+    return !this.#writer.mayHaveShards;
+  }
+
   async read(id: string): Promise<LockDocument> {
     const result = this.#mayBatch(id) ? await this.#reads.send({ id }) : undefined;
     return typeof result === 'object' ? result : this.#sendOne({ id });
@@ -49,8 +54,7 @@ export class UpdateSender {
   }
 
   #mayBatch(id: string): boolean {
-    // A shard that hangs would hold up the keys of the others.
-    return !this.#writer.mayHaveShards && this.#policy.allows(id);
+    return this.sendsBatches && this.#policy.allows(id);
   }
 
   #createBatcher(): CommandBatcher<Update, UpdateResult> {
