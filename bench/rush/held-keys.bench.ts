@@ -15,9 +15,12 @@ export function createHeldKeys(load: Load, fault?: Fault): Benchmark {
   const measure = async ({ target, proxy }: Round): Promise<Metrics> => {
     const child = startChild('rush/held-keys.work', holdKeys, { ...target, keys, mode, rampMs, holdMs: HOLD_MS });
     await receive(child);
-    const result = receive(child).finally(() => stopChild(child));
-    const [message] = await Promise.all([result, fault?.inject(child, proxy)]);
-    return (message as { output: Metrics }).output;
+    const injection = fault?.inject(child, proxy);
+    try {
+      return ((await receive(child)) as { output: Metrics }).output;
+    } finally {
+      await Promise.all([stopChild(child), injection]);
+    }
   };
 
   return {
