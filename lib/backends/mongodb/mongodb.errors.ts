@@ -69,9 +69,10 @@ export function toBackendError(error: unknown, collection: string): LockBackendE
   return new LockBackendError(message, { ...context, outcome: 'unknown', transient: true });
 }
 
-/** Whether the server ended the command at its `maxTimeMS`. */
-export function isTimeLimitExceeded({ cause }: LockBackendError): boolean {
-  return (Object(cause) as DriverError).code === MAX_TIME_MS_EXPIRED;
+/** Whether the server ended the command at its `maxTimeMS`. A client with `timeoutMS` wraps that error. */
+export function isTimeLimitExceeded(error: unknown): boolean {
+  const { cause } = Object(error) as Error;
+  return [error, cause].some((each) => (Object(each) as DriverError).code === MAX_TIME_MS_EXPIRED);
 }
 
 function rejectsWrites({ message, code }: Error & DriverError): boolean {

@@ -81,7 +81,7 @@ export class UpdateSender {
       } catch (cause) {
         const error = toBackendError(cause, collection.collectionName);
         // An outage says nothing about the records, and the renewals need batches to catch up after it.
-        if (error.transient && !isTimeLimitExceeded(error)) throw error;
+        if (error.transient && !isTimeLimitExceeded(cause)) throw error;
         if (!error.transient) this.#policy.noteRefusal();
         // Some statements may have run. Single requests find that out, and report an error that persists.
         return batch.map((): UpdateResult => 'unknown');
