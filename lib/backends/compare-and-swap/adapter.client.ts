@@ -2,14 +2,12 @@ import { LockBackendError, LockShutdownError } from '../../core/contract/errors.
 import { type ClockTimer, systemClock } from '../../core/time/clock.js';
 import { TimerQueue } from '../../core/time/timer-queue.js';
 import type { CompareAndSwapAdapter, ReadResult, StoredRecord, SwapRequest, SwapResult } from './adapter.js';
+import { SENDS_BATCHES } from './batch.hints.js';
 import type { CompareAndSwapSettings } from './compare-and-swap.options.js';
 
 /** The range of plausible server times: the years 2001 to 2255. A clock in seconds or µs is outside it. */
 const MIN_TIME_MS = 1e12;
 const MAX_TIME_MS = 9e12;
-
-/** The key of an internal property of an adapter: whether its requests share commands under load. */
-export const SENDS_BATCHES = Symbol('sends batches');
 
 /**
  * Calls an adapter from its `prepare` to its `close`, times out each request, and validates the replies. A reply with a

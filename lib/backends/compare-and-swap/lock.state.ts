@@ -77,6 +77,10 @@ export class LockState {
     private readonly crowdSize: number,
   ) {}
 
+  get servesHolder(): boolean {
+    return this.#servesHolder;
+  }
+
   /** The write of another process that must get a chance before this one, if any. */
   get yieldsTo(): Rival | undefined {
     return this.#servesHolder ? undefined : this.#rival;

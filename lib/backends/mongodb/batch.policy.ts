@@ -1,3 +1,4 @@
+import type { SwapRequest } from '../compare-and-swap/adapter.js';
 import { systemClock } from '../../core/time/clock.js';
 import { ExpiringMap } from '../../core/time/expiring-map.js';
 
@@ -11,16 +12,25 @@ export class BatchPolicy {
   readonly #contended = new ExpiringMap<true>();
   readonly #suspects = new ExpiringMap<true>();
   #refusedUntil = -Infinity;
+  #conflictsUntil = -Infinity;
+
+  /** Whether a swap of any lock record has recently had a conflict. */
+  get expectsConflicts(): boolean {
+    return systemClock.mono() < this.#conflictsUntil;
+  }
 
   allows(id: string): boolean {
     // If another write follows a batch, a lock record still shows whether the swap was applied, but a mark does not.
-    if (!id.startsWith('lock:')) return false;
+    if (!isLock(id)) return false;
     return !this.#contended.has(id) && !this.#suspects.has(id) && systemClock.mono() >= this.#refusedUntil;
   }
 
-  /** Another process uses the record. One conflict would cost a whole batch a second round trip. */
-  noteContention(id: string): void {
-    this.#contended.set(id, true, systemClock.mono() + CONTENDED_MS);
+  /** One conflict costs a whole batch a second round trip, so a record that another process uses stays out. */
+  noteConflict({ id, expectedVersion }: SwapRequest): void {
+    if (!isLock(id)) return;
+    this.#conflictsUntil = systemClock.mono() + CONTENDED_MS;
+    // A swap that expects no record may only have missed the cache.
+    if (expectedVersion !== undefined) this.#contended.set(id, true, this.#conflictsUntil);
   }
 
   /** A batch had no result for the record. It may be the one that blocked or failed the batch. */
@@ -35,4 +45,8 @@ export class BatchPolicy {
   noteRefusal(): void {
     this.#refusedUntil = systemClock.mono() + RETRY_AFTER_MS;
   }
+}
+
+function isLock(id: string): boolean {
+  return id.startsWith('lock:');
 }

@@ -1,6 +1,7 @@
 import { LockShutdownError } from '../../core/contract/errors.js';
 import { TIMEOUT_SHARES } from '../../core/contract/timeout-shares.js';
-import type { SwapRequest, SwapResult } from '../compare-and-swap/adapter.js';
+import type { SwapResult } from '../compare-and-swap/adapter.js';
+import type { HintedSwapRequest } from '../compare-and-swap/batch.hints.js';
 import { BatchPolicy } from './batch.policy.js';
 import { updateMany, type UpdateResult } from './bulk.update.js';
 import { CommandBatcher } from './command.batcher.js';
@@ -9,6 +10,14 @@ import { type LockDocument, READ_STAGE, toRecord, toSwapStages, type Update } fr
 import { BACKEND_NAME, isTimeLimitExceeded, toBackendError } from './mongodb.errors.js';
 import type { LockCollection } from './mongodb.source.js';
 
+/** The numbers of unanswered requests at which batching starts. */
+const THRESHOLDS = {
+  /** Admission always allows this many. */
+  usual: 32,
+  /** A batch with a conflict takes two round trips. That pays once single requests would queue in the driver's pool of 100. */
+  conflicting: 128,
+};
+
 /** Runs an operation with a timeout, and converts its errors. */
 type Run = <T>(operation: (collection: LockCollection, timeoutMs: number) => Promise<T>) => Promise<T>;
 
@@ -16,9 +25,10 @@ type Run = <T>(operation: (collection: LockCollection, timeoutMs: number) => Pro
 export class UpdateSender {
   readonly #writer = new DurableWriter();
   readonly #policy = new BatchPolicy();
-  // A read always needs the `find` that a batch of swaps can usually do without.
-  readonly #reads = this.#createBatcher();
-  readonly #swaps = this.#createBatcher();
+  // Reads and conflicts need a `find`, which must not delay the other swaps.
+  readonly #swaps = this.#createBatcher(THRESHOLDS.usual);
+  readonly #reads = this.#createBatcher(THRESHOLDS.usual);
+  readonly #likelyConflicts = this.#createBatcher(THRESHOLDS.conflicting);
   #isClosed = false;
 
   constructor(private readonly run: Run) {}
@@ -33,9 +43,10 @@ export class UpdateSender {
     return typeof result === 'object' ? result : this.#sendOne({ id });
   }
 
-  async swap(request: SwapRequest): Promise<SwapResult> {
-    const { id, version, expectedVersion } = request;
-    const result = await (this.#mayBatch(id) ? this.#swaps.send(request) : this.#sendOne(request));
+  async swap(request: HintedSwapRequest): Promise<SwapResult> {
+    const { id, version, isGuess } = request;
+    const batcher = isGuess && this.#policy.expectsConflicts ? this.#likelyConflicts : this.#swaps;
+    const result = await (this.#mayBatch(id) ? batcher.send(request) : this.#sendOne(request));
     if (typeof result === 'string') return { outcome: result };
 
     const current = toRecord(result);
@@ -43,8 +54,7 @@ export class UpdateSender {
       this.#policy.noteAppliedSwap(id);
       return { outcome: 'applied', writtenAt: current.writtenAt };
     }
-    // A swap that expects no record may only have missed the cache.
-    if (expectedVersion !== undefined) this.#policy.noteContention(id);
+    this.#policy.noteConflict(request);
     return { outcome: 'conflict', current };
   }
 
@@ -57,8 +67,8 @@ export class UpdateSender {
     return this.sendsBatches && this.#policy.allows(id);
   }
 
-  #createBatcher(): CommandBatcher<Update, UpdateResult> {
-    return new CommandBatcher<Update, UpdateResult>({
+  #createBatcher(threshold: number): CommandBatcher<Update, UpdateResult> {
+    return new CommandBatcher<Update, UpdateResult>(threshold, {
       sendOne: (update) => this.#sendOne(update),
       sendMany: (batch) => this.#sendMany(batch),
     });

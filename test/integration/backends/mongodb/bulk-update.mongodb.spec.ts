@@ -103,6 +103,24 @@ function describeBatches(fixture: ReturnType<typeof useBatchServer>, writeConcer
       expect(watched.takeCommands().sort()).toEqual(['findAndModify', 'findAndModify', 'update']);
     });
 
+    it('still batches renewals after a conflict, but acquisitions only if there are many', async () => {
+      const backend = fixture.closeLater(compareAndSwapBackend(watched.adapter));
+      backend.setOperationTimeout?.(20_000);
+      const grant = () => expectGrant(backend, { key: randomUUID(), leaseMs: 60_000 });
+      const { id } = await store();
+      const countBatches = async (send: () => Promise<unknown>[]): Promise<number> => {
+        await watched.adapter.swap(creation(id));
+        watched.takeCommands();
+        await Promise.all(send());
+        return watched.takeCommands().filter((name) => name === 'update').length;
+      };
+      const holds = await Promise.all(times(40, grant));
+
+      expect(await countBatches(() => times(40, grant))).toBe(0);
+      expect(await countBatches(() => holds.map((hold) => hold.renew(60_000)))).toBe(1);
+      expect(await countBatches(() => times(140, grant))).toBe(1);
+    });
+
     it('does not send an open batch after close()', async () => {
       await watched.underLoad(() => [
         ...times(2, () => expect(watched.adapter.swap(creation())).rejects.toThrow(LockShutdownError)),

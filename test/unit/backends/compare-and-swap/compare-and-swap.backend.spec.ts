@@ -1,6 +1,6 @@
 /* These tests use an imitation store and virtual time, so that they control each message and both clocks. */
 import { jest } from '@jest/globals';
-import { SENDS_BATCHES } from '../../../../lib/backends/compare-and-swap/adapter.client.js';
+import { SENDS_BATCHES } from '../../../../lib/backends/compare-and-swap/batch.hints.js';
 import {
   type CompareAndSwapAdapter,
   compareAndSwapBackend,
