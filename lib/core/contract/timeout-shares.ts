@@ -34,7 +34,7 @@ export const TIMEOUT_SHARES = {
   compareAndSwapWaiterTtl: 4,
 
   /** The server ends a batch, so that a blocked document does not look like an outage. */
-  mongodbBatch: 0.5,
+  mongodbBatch: 0.75,
   /** The driver reports why no server is usable, for example that it is too old, only after this time. */
   mongodbServerSelection: 0.75,
   /** The driver's other timeouts, which only clean up after a request has timed out. */

@@ -106,7 +106,10 @@ export class BatchedLoad {
     });
     client.on('commandFailed', ({ commandName }) => end(commandName, true));
     client.on('commandSucceeded', ({ commandName, reply }) =>
-      end(commandName, ['writeErrors', 'writeConcernError'].some((field) => field in (reply as Document))),
+      end(
+        commandName,
+        ['writeErrors', 'writeConcernError'].some((field) => field in (reply as Document)),
+      ),
     );
   }
 }

@@ -33,7 +33,9 @@ export function successorOf(previous: SwapRequest): SwapRequest {
 export const outcomesOf = (results: readonly SwapResult[]): string[] => results.map(({ outcome }) => outcome);
 
 /** Lets `intercept` decide when and how often the next batch is sent to the real server. */
-export function interceptBatch(intercept: (send: () => Promise<Document>, options: unknown) => Promise<Document>): void {
+export function interceptBatch(
+  intercept: (send: () => Promise<Document>, options: unknown) => Promise<Document>,
+): void {
   const original = Reflect.get(Db.prototype, 'command');
   const spy = jest.spyOn(Db.prototype, 'command').mockImplementation(function (this: Db, command, options) {
     const send = () => original.call(this, command, options);

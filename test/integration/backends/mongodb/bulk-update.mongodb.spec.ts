@@ -22,7 +22,10 @@ import {
 jest.setTimeout(60_000);
 
 describe('batches on a standalone server, with the least privileges', () => {
-  describeBatches(useBatchServer(() => MongodbServer.start()), { w: 1, j: true });
+  describeBatches(
+    useBatchServer(() => MongodbServer.start()),
+    { w: 1, j: true },
+  );
 });
 
 describe('batches on a replica set', () => {
@@ -35,7 +38,7 @@ describe('batches on a replica set', () => {
   it('renews the other leases while a transaction blocks one document, and then keeps it out of batches', async () => {
     const watched = await fixture.watch();
     const backend = fixture.closeLater(compareAndSwapBackend(watched.adapter));
-    backend.setOperationTimeout?.(5_000);
+    backend.setOperationTimeout?.(8_000);
     const grant = (key: string) => expectGrant(backend, { key, leaseMs: 60_000 });
     const blocked = await grant('blocked');
     const others = await Promise.all(times(5, (index) => grant(`free:${index}`)));
@@ -264,15 +267,18 @@ function describeBatches(fixture: ReturnType<typeof useBatchServer>, writeConcer
       expect(watched.takeCommands()).toEqual(['update', 'update']);
     });
 
-    it.each([13, 59, 168])('grants alone after a refusal with code %i (imitated by a fail point)', async (errorCode) => {
-      const backend = fixture.closeLater(compareAndSwapBackend(watched.adapter));
-      backend.setOperationTimeout?.(20_000);
-      const grant = () => expectGrant(backend, { key: randomUUID() });
-      await grant();
-      await failCommand('alwaysOn', { failCommands: ['update'], errorCode });
-      for (let round = 0; round < 2; round++) await watched.underLoad(() => times(3, grant));
-      expect(watched.takeCommands().filter((name) => name === 'update')).toHaveLength(1);
-    });
+    it.each([13, 59, 168])(
+      'grants alone after a refusal with code %i (imitated by a fail point)',
+      async (errorCode) => {
+        const backend = fixture.closeLater(compareAndSwapBackend(watched.adapter));
+        backend.setOperationTimeout?.(20_000);
+        const grant = () => expectGrant(backend, { key: randomUUID() });
+        await grant();
+        await failCommand('alwaysOn', { failCommands: ['update'], errorCode });
+        for (let round = 0; round < 2; round++) await watched.underLoad(() => times(3, grant));
+        expect(watched.takeCommands().filter((name) => name === 'update')).toHaveLength(1);
+      },
+    );
   });
 
   describe("the application's client", () => {
