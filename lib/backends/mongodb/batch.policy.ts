@@ -6,11 +6,18 @@ import { ExpiringMap } from '../../core/time/expiring-map.js';
 const CONTENDED_MS = 2_000;
 /** After this time, a suspect record or a server that refused a batch gets another try. */
 const RETRY_AFTER_MS = 60_000;
+/**
+ * If more records than a full batch get no result within this time, the server is probably overloaded. Single requests
+ * would make that worse, so the further records become suspects only if they get no result again.
+ */
+const OVERLOAD = { records: 200, withinMs: 10_000 };
 
 /** Decides which records may share a command, so that one does not delay the others. */
 export class BatchPolicy {
   readonly #contended = new ExpiringMap<true>();
   readonly #suspects = new ExpiringMap<true>();
+  readonly #missed = new ExpiringMap<true>();
+  #misses = { count: 0, until: -Infinity };
   #refusedUntil = -Infinity;
   #conflictsUntil = -Infinity;
 
@@ -34,8 +41,13 @@ export class BatchPolicy {
   }
 
   /** A batch had no result for the record. It may be the one that blocked or failed the batch. */
-  suspect(id: string): void {
-    this.#suspects.set(id, true, systemClock.mono() + RETRY_AFTER_MS);
+  noteMissingResult(id: string): void {
+    const now = systemClock.mono();
+    if (now >= this.#misses.until) this.#misses = { count: 0, until: now + OVERLOAD.withinMs };
+
+    const isOverloaded = ++this.#misses.count > OVERLOAD.records;
+    if (isOverloaded && !this.#missed.has(id)) this.#missed.set(id, true, now + OVERLOAD.withinMs);
+    else this.#suspects.set(id, true, now + RETRY_AFTER_MS);
   }
 
   noteAppliedSwap(id: string): void {

@@ -99,7 +99,7 @@ export class UpdateSender {
     });
 
     for (const [index, { id }] of batch.entries()) {
-      if (results[index] === 'unknown') this.#policy.suspect(id);
+      if (results[index] === 'unknown') this.#policy.noteMissingResult(id);
     }
     return results;
   }

@@ -259,6 +259,17 @@ function describeBatches(fixture: ReturnType<typeof useBatchServer>, writeConcer
       expect(outcomesOf(await watched.swapUnderLoad(requests))).toEqual(['unknown', 'unknown']);
     });
 
+    it('splits only one of many expired batches, unless they expire again (imitated by a fail point)', async () => {
+      const requests = times(2, () => creation());
+      await failCommand('alwaysOn', { failCommands: ['update'], errorCode: 50 });
+      await watched.swapUnderLoad(times(200, () => creation()));
+      for (const loneCount of [0, 0, 2]) {
+        watched.takeCommands();
+        await watched.swapUnderLoad(requests);
+        expect(watched.takeCommands().filter((name) => name === 'findAndModify')).toHaveLength(loneCount);
+      }
+    });
+
     it('keeps sending batches after a transient error (imitated by a fail point)', async () => {
       const requests = [creation(), creation()];
       await failCommand({ times: 1 }, { failCommands: ['update'], errorCode: 89 });
