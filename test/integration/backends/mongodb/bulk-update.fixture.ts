@@ -45,6 +45,15 @@ export function interceptBatch(
   });
 }
 
+/** Runs `write` between the next batch and its `find`. */
+export function afterNextBatch(write: () => Promise<unknown>): void {
+  interceptBatch(async (send) => {
+    const reply = await send();
+    await write();
+    return reply;
+  });
+}
+
 /** An adapter whose commands are recorded, and whose requests can be put behind enough others to start a batch. */
 export class WatchedAdapter {
   readonly commands: CommandStartedEvent[] = [];
@@ -90,7 +99,7 @@ export function useBatchServer(start: () => Promise<BatchServer>) {
   let client: MongoClient;
   /** Stands for another process. */
   let other: MongodbAdapter;
-  const resources: { close(): Promise<unknown> }[] = [];
+  const resources: { close?(): Promise<unknown> }[] = [];
 
   async function open(options: MongodbLockOptions): Promise<MongodbAdapter> {
     const adapter = new MongodbAdapter(createSource(options, MongoClient));
@@ -99,7 +108,7 @@ export function useBatchServer(start: () => Promise<BatchServer>) {
     return adapter;
   }
 
-  function closeLater<T extends { close(): Promise<unknown> }>(resource: T): T {
+  function closeLater<T extends { close?(): Promise<unknown> }>(resource: T): T {
     resources.push(resource);
     return resource;
   }
@@ -119,7 +128,7 @@ export function useBatchServer(start: () => Promise<BatchServer>) {
     jest.restoreAllMocks();
     client.removeAllListeners('commandStarted');
     await failCommand('off');
-    for (const resource of resources.splice(0).reverse()) await resource.close();
+    for (const resource of resources.splice(0).reverse()) await resource.close?.();
   });
 
   afterAll(async () => {

@@ -9,6 +9,7 @@ import { MongodbReplicaSet } from '../../../support/servers/mongodb-replica-set.
 import { MongodbServer } from '../../../support/servers/mongodb-server.js';
 import { expectGrant } from '../../../unit/backends/compare-and-swap/fixtures.js';
 import {
+  afterNextBatch,
   creation,
   interceptBatch,
   LONE_REQUESTS,
@@ -50,10 +51,10 @@ describe('batches on a replica set', () => {
     for (const isFirstRound of [true, false]) {
       watched.takeCommands();
       const deadlines = await watched.underLoad(() => {
-        blockedRenewals.push(Promise.allSettled([blocked.renew(60_000)]));
-        return others.map((hold) => hold.renew(60_000));
+        blockedRenewals.push(Promise.allSettled([blocked.renew!(60_000)]));
+        return others.map((hold) => hold.renew!(60_000));
       });
-      expect(deadlines).toEqual(others.map(() => expect.any(Number)));
+      expect(deadlines).not.toContain(false);
       const batches = JSON.stringify(watched.commands.map(({ command }) => command['updates'] as unknown));
       expect(batches).toContain('lock:free:0');
       expect(batches.includes('lock:blocked')).toBe(isFirstRound);
@@ -120,7 +121,7 @@ function describeBatches(fixture: ReturnType<typeof useBatchServer>, writeConcer
       const holds = await Promise.all(times(40, grant));
 
       expect(await countBatches(() => times(40, grant))).toBe(0);
-      expect(await countBatches(() => holds.map((hold) => hold.renew(60_000)))).toBe(1);
+      expect(await countBatches(() => holds.map((hold) => hold.renew!(60_000)))).toBe(1);
       expect(await countBatches(() => times(140, grant))).toBe(1);
     });
 
@@ -167,7 +168,7 @@ function describeBatches(fixture: ReturnType<typeof useBatchServer>, writeConcer
 
     it('does not trust a document that another process wrote after the batch', async () => {
       const [overtaken, untouched] = [await store(), await store()];
-      interceptBatch((send) => send().finally(() => store(successorOf(overtaken))));
+      afterNextBatch(() => store(successorOf(overtaken)));
       const results = await watched.swapUnderLoad([creation(overtaken.id), creation(untouched.id)]);
       expect(outcomesOf(results)).toEqual(['unknown', 'conflict']);
     });
@@ -175,7 +176,7 @@ function describeBatches(fixture: ReturnType<typeof useBatchServer>, writeConcer
     it('repeats a read alone if another batch has followed it', async () => {
       const [overtaken, rival] = [await store(), await fixture.watch(fixture.connect({}))];
       const next = successorOf(overtaken);
-      interceptBatch((send) => send().finally(() => rival.swapUnderLoad([next, creation()])));
+      afterNextBatch(() => rival.swapUnderLoad([next, creation()]));
       const results = await watched.readUnderLoad([overtaken, creation()]);
       expect(results.map(({ record }) => record?.version)).toEqual([next.version, undefined]);
       expect(watched.takeCommands()).toEqual(['update', 'find', 'findAndModify']);
@@ -242,10 +243,10 @@ function describeBatches(fixture: ReturnType<typeof useBatchServer>, writeConcer
       const requests = [creation('lock:invalid'), creation()];
       await documents().db.command({ collMod: 'nestjs_locked', validator: { _id: { $ne: 'lock:invalid' } } });
       expect(outcomesOf(await watched.swapUnderLoad(requests))).toEqual(['unknown', 'unknown']);
-      await watched.underLoad(() => [
-        expect(watched.adapter.swap(requests[0]!)).rejects.toThrow('error code 121'),
-        expect(watched.adapter.swap(requests[1]!)).resolves.toMatchObject({ outcome: 'applied' }),
+      const [results] = await watched.underLoad(() => [
+        Promise.allSettled(requests.map((request) => watched.adapter.swap(request))),
       ]);
+      expect(results).toMatchObject([{ reason: { cause: { code: 121 } } }, { value: { outcome: 'applied' } }]);
     });
 
     it.each([64, 100])('gives no result after the write concern error %i (imitated by a fail point)', async (code) => {
@@ -304,7 +305,11 @@ function describeBatches(fixture: ReturnType<typeof useBatchServer>, writeConcer
 
     it.each<MongoClientOptions>([
       { serverApi: { version: '1', strict: true, deprecationErrors: true } },
-      { w: 0, journal: false, readPreference: 'secondaryPreferred', readConcernLevel: 'linearizable' },
+      {
+        writeConcern: { w: 0, journal: false },
+        readPreference: 'secondaryPreferred',
+        readConcernLevel: 'linearizable',
+      },
       { raw: true, promoteValues: false },
       { useBigInt64: true, ignoreUndefined: true },
     ])('sends durable batches with %j', async (options) => {

@@ -72,7 +72,7 @@ describe('round trips', () => {
     const backend = compareAndSwapBackend(adapter);
     const hold = await expectGrant(backend);
 
-    for (const [round, operate] of [() => hold.renew(LEASE_MS), () => hold.release({ used: 1 })].entries()) {
+    for (const [round, operate] of [() => hold.renew!(LEASE_MS), () => hold.release({ used: 1 })].entries()) {
       for (let i = 0; i < 3_000; i++) await expectGrant(backend, { key: `${round}:${i}`.padEnd(500, '.') });
       store.calls.length = 0;
       expect(await operate()).toBeTruthy();
