@@ -41,7 +41,7 @@ describe('batches on a replica set', () => {
     const backend = fixture.closeLater(compareAndSwapBackend(watched.adapter));
     backend.setOperationTimeout?.(8_000);
     const grant = (key: string) => expectGrant(backend, { key, leaseMs: 60_000 });
-    const blocked = await grant('blocked');
+    const blocked = await fixture.store(creation('lock:blocked'));
     const others = await Promise.all(times(5, (index) => grant(`free:${index}`)));
     const session = fixture.documents().db.client.startSession();
     session.startTransaction();
@@ -51,7 +51,7 @@ describe('batches on a replica set', () => {
     for (const isFirstRound of [true, false]) {
       watched.takeCommands();
       const deadlines = await watched.underLoad(() => {
-        blockedRenewals.push(Promise.allSettled([blocked.renew!(60_000)]));
+        blockedRenewals.push(Promise.allSettled([watched.adapter.swap(successorOf(blocked))]));
         return others.map((hold) => hold.renew!(60_000));
       });
       expect(deadlines).not.toContain(false);
