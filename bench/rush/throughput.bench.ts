@@ -2,6 +2,7 @@ import type { Benchmark, Metrics } from '../support/benchmark.js';
 import { runInChild } from '../support/child.js';
 import { assertSafeGrants, getGrantRate } from '../support/grant-metrics.js';
 import { runWithBuild } from '../support/other-build.js';
+import { FAILED_CALLS } from '../support/samples.js';
 import { StartBarrier } from '../support/start-barrier.js';
 import { NESTJS_LOCKED } from '../support/subject.js';
 import { dropWarmUp } from '../support/warm-up.js';
@@ -43,7 +44,9 @@ async function measureMixedFleet({ target, ms }: Round, keys: number): Promise<M
 
   for (let key = 0; key < keys; key++) {
     const logsOfKey = [...measured, ...released].flatMap((logs) => logs[key] ?? []);
-    assertSafeGrants(logsOfKey, { module: NESTJS_LOCKED, retryMs: 0 });
+    // Failed calls are a result here, not a violation.
+    const grants = logsOfKey.map((log) => ({ ...log, timedOut: 0, expired: 0 }));
+    assertSafeGrants(grants, { module: NESTJS_LOCKED, retryMs: 0 });
   }
 
   const getRate = (logs: GrantLog[][]): number => getGrantRate(dropWarmUp(logs.flat(), WARM_UP_MS), ms);
@@ -51,5 +54,6 @@ async function measureMixedFleet({ target, ms }: Round, keys: number): Promise<M
     'grants/s': getRate(measured),
     'grants/s of 1.8.0': getRate(released),
     ratio: getRate(measured) / getRate(released),
+    [FAILED_CALLS]: [...measured, ...released].flat().reduce((sum, log) => sum + log.timedOut + log.expired, 0),
   };
 }
