@@ -56,9 +56,13 @@ export class AdapterClient {
     return record;
   }
 
-  async swap(request: SwapRequest): Promise<SwapResult> {
+  /** @param onAppliedLate is called if the adapter confirms the swap after this call has timed out */
+  async swap(request: SwapRequest, onAppliedLate?: () => void): Promise<SwapResult> {
     if (!this.#isReady) await this.waitUntilReady();
-    const result = (await this.#request('swap', () => this.adapter.swap(request))) as SwapResult | undefined;
+    const onLateReply = (reply: SwapResult | undefined): void => {
+      if (reply?.outcome === 'applied') onAppliedLate?.();
+    };
+    const result = await this.#request<SwapResult | undefined>('swap', () => this.adapter.swap(request), onLateReply);
     if (result?.outcome === 'applied') {
       if (result.writtenAt !== undefined) this.#checkTime('writtenAt', result.writtenAt);
     } else if (result?.outcome === 'conflict') {
@@ -92,18 +96,20 @@ export class AdapterClient {
     this.#timers.close();
   }
 
-  async #request<T>(method: string, send: () => Promise<T>): Promise<T> {
+  async #request<T>(method: string, send: () => Promise<T>, onLateReply?: (reply: T) => void): Promise<T> {
     const { timeoutMs } = this;
     const sentAt = systemClock.mono();
     let timer: ClockTimer | undefined;
+    let hasTimedOut = false;
     try {
       const reply = await new Promise<T>((resolve, reject) => {
         const fail = (): void => {
+          hasTimedOut = true;
           const message = `The lock backend did not respond to a ${method} request within ${String(timeoutMs)} ms. Check that the backend is reachable. If it is only slow, increase \`operationTimeout\`.`;
           reject(new LockBackendError(message, { backend: this.name, outcome: 'unknown', transient: true }));
         };
         timer = this.#timers.at(sentAt + timeoutMs, fail, { afterIo: true });
-        Promise.resolve(send()).then(resolve, reject);
+        Promise.resolve(send()).then((value) => (hasTimedOut ? onLateReply?.(value) : resolve(value)), reject);
       });
       // An unknown outcome usually means that the driver's own timeout has passed without a reply.
       if (method !== 'peek' && (reply as SwapResult | undefined)?.outcome !== 'unknown')

@@ -37,7 +37,7 @@ export const TIMEOUT_SHARES = {
   mongodbBatch: 0.75,
   /** The driver reports why no server is usable, for example that it is too old, only after this time. */
   mongodbServerSelection: 0.75,
-  /** The driver's other timeouts, which only clean up after a request has timed out. */
+  /** The driver's other timeouts, which clean up after a request has timed out. Until then, a late renewal counts. */
   mongodbDriver: 2.5,
   /** Connecting and creating the collection take several requests. */
   mongodbPrepare: 5,
