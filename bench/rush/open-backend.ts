@@ -1,7 +1,6 @@
 import type { LockBackend } from 'nestjs-locked/core';
 
 const openMysql = async (url: string) => (await import('nestjs-locked/mysql')).mysql({ url, createTable: true });
-const openMongodb = async (url: string) => (await import('nestjs-locked/mongodb')).mongodb({ url });
 
 /** Each process loads only the driver that it needs. */
 const FACTORIES = {
@@ -9,9 +8,7 @@ const FACTORIES = {
   postgres: async (url: string) => (await import('nestjs-locked/postgres')).postgres({ url }),
   mariadb: openMysql,
   mysql: openMysql,
-  mongodb: openMongodb,
-  'mongodb-replica': openMongodb,
-  'mongodb-sharded': openMongodb,
+  mongodb: async (url: string) => (await import('nestjs-locked/mongodb')).mongodb({ url }),
   cassandra: async (url: string) => (await import('nestjs-locked/cassandra')).cassandra({ url, createTable: true }),
   zookeeper: async (url: string) => (await import('nestjs-locked/zookeeper')).zookeeper({ url, root: '/bench' }),
 };
@@ -21,8 +18,6 @@ export type BackendName = keyof typeof FACTORIES;
 export interface Target {
   readonly backend: BackendName;
   readonly url: string;
-  /** Starts each key, because the rounds share a server. */
-  readonly prefix: string;
 }
 
 export function openBackend({ backend, url }: Target): Promise<LockBackend> {

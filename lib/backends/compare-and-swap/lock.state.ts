@@ -7,7 +7,6 @@ import {
   RELEASED_DIGEST_LENGTH,
   type Waiter,
 } from './lock.record.js';
-import type { LateWriteListener } from './record.store.js';
 import type { Rival } from './write.throttle.js';
 
 /** One attempt to acquire a key. */
@@ -57,8 +56,6 @@ const MAX_ASSUMED_LEASE_MS = 10_000;
 export class LockState {
   /** Whether the record must be written for the results of the operations to be true. */
   isChanged = false;
-  /** The listeners of the renewals that the write contains. */
-  readonly lateWriteListeners: LateWriteListener[] = [];
   /** Whether an operation renews or ends a hold. */
   #servesHolder = false;
   #joinsCrowd = false;
@@ -79,10 +76,6 @@ export class LockState {
     private readonly minWaiterTtlMs: number,
     private readonly crowdSize: number,
   ) {}
-
-  get servesHolder(): boolean {
-    return this.#servesHolder;
-  }
 
   /** The write of another process that must get a chance before this one, if any. */
   get yieldsTo(): Rival | undefined {
@@ -120,12 +113,9 @@ export class LockState {
     return { busy: true, remainingMs: holders.length > 0 ? remainingMs : undefined, position };
   }
 
-  renew(grant: Grant, leaseMs: number, onLateWrite: LateWriteListener): boolean {
+  renew(grant: Grant, leaseMs: number): boolean {
     const holder = this.#findHolder(grant);
-    if (holder) {
-      this.#expireAfterWrite(holder, leaseMs);
-      this.lateWriteListeners.push(onLateWrite);
-    }
+    if (holder) this.#expireAfterWrite(holder, leaseMs);
     this.#servesHolder = true;
     return holder !== undefined;
   }
