@@ -1,7 +1,7 @@
-import { existsSync } from 'node:fs';
+import { appendFileSync, existsSync } from 'node:fs';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { BENCHMARKS } from './catalogue.js';
-import { describeMachine } from './page/environment.js';
+import { describeCommit, describeMachine } from './page/environment.js';
 import { createPageTasks } from './page/measure-page.js';
 import { PLAN } from './page/plan.js';
 import { writePage } from './page/write-page.js';
@@ -20,6 +20,7 @@ interface Options {
   readonly all: boolean;
   readonly only: string;
   readonly compareWith?: readonly string[];
+  readonly save?: string;
   readonly report?: true;
   readonly resume?: true;
   readonly render?: true;
@@ -40,6 +41,12 @@ const program: Command = new Command('npm run bench --')
     addBuild,
   )
   .addOption(
+    new Option('--save <file>', 'append the rounds of each benchmark as a line of JSON').conflicts([
+      'report',
+      'render',
+    ]),
+  )
+  .addOption(
     new Option('--report', 'save the results in bench/results, and regenerate the performance page').conflicts(
       PLANNED_OPTIONS,
     ),
@@ -53,7 +60,7 @@ const program: Command = new Command('npm run bench --')
   .parse();
 
 const options = program.opts<Options>();
-const { rounds, all, only, seconds, compareWith = [], report, resume = false, render } = options;
+const { rounds, all, only, seconds, compareWith = [], save, report, resume = false, render } = options;
 const scale = { ms: seconds * 1000 };
 
 const available = report ? PLAN.map(({ name }) => name) : Object.keys(BENCHMARKS);
@@ -85,6 +92,7 @@ function createTask(name: string): Task {
     run: async () => {
       const bench = getBenchmark(name, compareWith);
       const rows = await measureCases(bench, { rounds, scale, only });
+      if (save) appendFileSync(save, `${JSON.stringify({ name, commit: describeCommit(), rows })}\n`);
       printSamples(rows, bench, all);
       for (const own of listOwnCases(bench)) {
         const labels = [...compareWith.map((path) => getBuildLabel(own, path)), own];

@@ -14,10 +14,11 @@ export interface HeldKeys {
   readonly holdMs: number;
 }
 
-/** Requests the keys, and holds each for `holdMs` from its grant. */
+/** Tells the parent that it is ready, requests the keys, and holds each for `holdMs` from its grant. */
 export async function holdKeys({ keys, mode, rampMs, holdMs, ...target }: Target & HeldKeys): Promise<Metrics> {
   const locker = new Locker(await openBackend(target));
   const pingMs = await warmUp(locker);
+  process.send?.({ ready: true });
   const start = performance.now();
   const counts = { lost: 0, refused: 0, 'held to the end': 0, 'failed releases': 0, 'last grant s': 0 };
   const failures = new Set<string>();
@@ -27,7 +28,7 @@ export async function holdKeys({ keys, mode, rampMs, holdMs, ...target }: Target
   };
   const hold = async (i: number): Promise<void> => {
     await sleep((rampMs * i) / keys);
-    const lease = await locker.acquire(keyName(i), { mode }).catch(noteFailure);
+    const lease = await locker.acquire(target.prefix + keyName(i), { mode }).catch(noteFailure);
     if (!lease) {
       counts.refused++;
       return;

@@ -30,7 +30,7 @@ export async function scheduleJobs({ jobs, leadMs, ...target }: Target & ManyJob
   const runs = Array.from({ length: jobs }, () => 0);
   let lastStart = NaN;
   for (const i of runs.keys()) {
-    locks.scheduleJob(`job ${String(i)}`, { cron, timeZone: 'UTC' }, () => {
+    locks.scheduleJob(`${target.prefix}job ${String(i)}`, { cron, timeZone: 'UTC' }, () => {
       runs[i] = (runs[i] ?? 0) + 1;
       lastStart = Date.now();
     });
@@ -39,7 +39,7 @@ export async function scheduleJobs({ jobs, leadMs, ...target }: Target & ManyJob
   const probes: Promise<number>[] = [];
   const isOver = (): boolean => !runs.includes(0) && Date.now() > lastStart + SETTLE_MS;
   while (!isOver() && Date.now() < Number(tick) + MAX_LATE_MS) {
-    probes.push(...listOtherCalls(locks, keyName(probes.length)).map(time));
+    probes.push(...listOtherCalls(locks, target.prefix + keyName(probes.length)).map(time));
     await sleep(PROBE_INTERVAL_MS);
   }
   const times = await Promise.all(probes);

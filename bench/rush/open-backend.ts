@@ -1,6 +1,7 @@
 import type { LockBackend } from 'nestjs-locked/core';
 
 const openMysql = async (url: string) => (await import('nestjs-locked/mysql')).mysql({ url, createTable: true });
+const openMongodb = async (url: string) => (await import('nestjs-locked/mongodb')).mongodb({ url });
 
 /** Each process loads only the driver that it needs. */
 const FACTORIES = {
@@ -8,7 +9,9 @@ const FACTORIES = {
   postgres: async (url: string) => (await import('nestjs-locked/postgres')).postgres({ url }),
   mariadb: openMysql,
   mysql: openMysql,
-  mongodb: async (url: string) => (await import('nestjs-locked/mongodb')).mongodb({ url }),
+  mongodb: openMongodb,
+  'mongodb-replica': openMongodb,
+  'mongodb-sharded': openMongodb,
   cassandra: async (url: string) => (await import('nestjs-locked/cassandra')).cassandra({ url, createTable: true }),
   zookeeper: async (url: string) => (await import('nestjs-locked/zookeeper')).zookeeper({ url, root: '/bench' }),
 };
@@ -18,6 +21,8 @@ export type BackendName = keyof typeof FACTORIES;
 export interface Target {
   readonly backend: BackendName;
   readonly url: string;
+  /** Starts each key, because the rounds share a server. */
+  readonly prefix: string;
 }
 
 export function openBackend({ backend, url }: Target): Promise<LockBackend> {

@@ -26,8 +26,10 @@ export async function measureCases(bench: Benchmark, { rounds, scale, only }: Me
     for (let round = 1; round <= rounds; round++) {
       for (const { row, measure, metrics } of rows) {
         process.stderr.write(`  round ${String(round)}/${String(rounds)}: ${getLabel(row)} …\n`);
-        for (const [name, value] of Object.entries(await measure(scale)))
-          (metrics[name] ??= []).push(Number(value.toPrecision(4)));
+        const results = Object.entries(await measure(scale));
+        const rounded = results.map(([name, value]) => [name, Number(value.toPrecision(4))] as const);
+        for (const [name, value] of rounded) (metrics[name] ??= []).push(value);
+        process.stderr.write(`    ${rounded.map((result) => result.join(': ')).join(', ')}\n`);
       }
     }
   };

@@ -2,6 +2,7 @@ import { LockBackendError, LockShutdownError } from '../../core/contract/errors.
 import { type ClockTimer, systemClock } from '../../core/time/clock.js';
 import { TimerQueue } from '../../core/time/timer-queue.js';
 import type { CompareAndSwapAdapter, ReadResult, StoredRecord, SwapRequest, SwapResult } from './adapter.js';
+import { SENDS_BATCHES } from './batch.hints.js';
 import type { CompareAndSwapSettings } from './compare-and-swap.options.js';
 
 /** The range of plausible server times: the years 2001 to 2255. A clock in seconds or µs is outside it. */
@@ -22,13 +23,17 @@ export class AdapterClient {
 
   /** @param previousClose settles when the previous client of this adapter has closed it */
   constructor(
-    private readonly adapter: CompareAndSwapAdapter,
+    private readonly adapter: CompareAndSwapAdapter & { readonly [SENDS_BATCHES]?: boolean },
     private readonly settings: CompareAndSwapSettings,
     private readonly previousClose: Promise<unknown> | undefined,
   ) {}
 
   get name(): string {
     return this.adapter.name;
+  }
+
+  get sendsBatches(): boolean {
+    return this.adapter[SENDS_BATCHES] === true;
   }
 
   get timeoutMs(): number {
@@ -51,9 +56,13 @@ export class AdapterClient {
     return record;
   }
 
-  async swap(request: SwapRequest): Promise<SwapResult> {
+  /** @param onAppliedLate is called if the adapter confirms the swap after this call has timed out */
+  async swap(request: SwapRequest, onAppliedLate?: () => void): Promise<SwapResult> {
     if (!this.#isReady) await this.waitUntilReady();
-    const result = (await this.#request('swap', () => this.adapter.swap(request))) as SwapResult | undefined;
+    const onLateReply = (reply: SwapResult | undefined): void => {
+      if (reply?.outcome === 'applied') onAppliedLate?.();
+    };
+    const result = await this.#request<SwapResult | undefined>('swap', () => this.adapter.swap(request), onLateReply);
     if (result?.outcome === 'applied') {
       if (result.writtenAt !== undefined) this.#checkTime('writtenAt', result.writtenAt);
     } else if (result?.outcome === 'conflict') {
@@ -87,18 +96,20 @@ export class AdapterClient {
     this.#timers.close();
   }
 
-  async #request<T>(method: string, send: () => Promise<T>): Promise<T> {
+  async #request<T>(method: string, send: () => Promise<T>, onLateReply?: (reply: T) => void): Promise<T> {
     const { timeoutMs } = this;
     const sentAt = systemClock.mono();
     let timer: ClockTimer | undefined;
+    let hasTimedOut = false;
     try {
       const reply = await new Promise<T>((resolve, reject) => {
         const fail = (): void => {
+          hasTimedOut = true;
           const message = `The lock backend did not respond to a ${method} request within ${String(timeoutMs)} ms. Check that the backend is reachable. If it is only slow, increase \`operationTimeout\`.`;
           reject(new LockBackendError(message, { backend: this.name, outcome: 'unknown', transient: true }));
         };
         timer = this.#timers.at(sentAt + timeoutMs, fail, { afterIo: true });
-        Promise.resolve(send()).then(resolve, reject);
+        Promise.resolve(send()).then((value) => (hasTimedOut ? onLateReply?.(value) : resolve(value)), reject);
       });
       // An unknown outcome usually means that the driver's own timeout has passed without a reply.
       if (method !== 'peek' && (reply as SwapResult | undefined)?.outcome !== 'unknown')

@@ -99,9 +99,9 @@ class CompareAndSwapBackend implements LockBackend {
   }
 
   async acquire(request: AcquireRequest): Promise<Hold | Busy> {
-    const { value, sentAt } = await this.#getSession().acquire(request);
+    const { value, sentAt, written } = await this.#getSession().acquire(request);
     if ('busy' in value) return { busy: true, remainingMs: value.remainingMs };
-    return new CompareAndSwapHold(this.#getSession, request, value, deadlineOf(sentAt, request.leaseMs));
+    return new CompareAndSwapHold(this.#getSession, request, value, deadlineOf(sentAt, request.leaseMs), written);
   }
 
   async abandon(key: string, owner: string): Promise<void> {

@@ -7,6 +7,7 @@ import {
   RELEASED_DIGEST_LENGTH,
   type Waiter,
 } from './lock.record.js';
+import type { LateWriteListener } from './record.store.js';
 import type { Rival } from './write.throttle.js';
 
 /** One attempt to acquire a key. */
@@ -56,6 +57,8 @@ const MAX_ASSUMED_LEASE_MS = 10_000;
 export class LockState {
   /** Whether the record must be written for the results of the operations to be true. */
   isChanged = false;
+  /** The listeners of the renewals that the write contains. */
+  readonly lateWriteListeners: LateWriteListener[] = [];
   /** Whether an operation renews or ends a hold. */
   #servesHolder = false;
   #joinsCrowd = false;
@@ -76,6 +79,10 @@ export class LockState {
     private readonly minWaiterTtlMs: number,
     private readonly crowdSize: number,
   ) {}
+
+  get servesHolder(): boolean {
+    return this.#servesHolder;
+  }
 
   /** The write of another process that must get a chance before this one, if any. */
   get yieldsTo(): Rival | undefined {
@@ -113,9 +120,12 @@ export class LockState {
     return { busy: true, remainingMs: holders.length > 0 ? remainingMs : undefined, position };
   }
 
-  renew(grant: Grant, leaseMs: number): boolean {
+  renew(grant: Grant, leaseMs: number, onLateWrite: LateWriteListener): boolean {
     const holder = this.#findHolder(grant);
-    if (holder) this.#expireAfterWrite(holder, leaseMs);
+    if (holder) {
+      this.#expireAfterWrite(holder, leaseMs);
+      this.lateWriteListeners.push(onLateWrite);
+    }
     this.#servesHolder = true;
     return holder !== undefined;
   }

@@ -132,9 +132,10 @@ export class LockUpdater {
     // The record outlives its entries, and stays until the clock is far past its last token.
     const neededUntil = Math.max(now, record.lastToken / 1000, ...entries.map(({ expiry }) => expiry.at));
     const ttlMs = neededUntil - earliestNow + this.settings.idleTtlMs;
+    const { yieldsTo, canWait, servesHolder, lateWriteListeners } = state;
     return {
       value,
-      write: { text: formatLockRecord(record), ttlMs, yieldsTo: state.yieldsTo, canWait: state.canWait },
+      write: { text: formatLockRecord(record), ttlMs, yieldsTo, canWait, servesHolder, lateWriteListeners },
     };
   }
 }

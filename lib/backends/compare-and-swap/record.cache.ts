@@ -23,6 +23,10 @@ export class RecordCache {
     return (this.#current.has(id) ? this.#current : this.#previous).get(id);
   }
 
+  has(id: string): boolean {
+    return this.#current.has(id) || this.#previous.has(id);
+  }
+
   set(id: string, record: KnownRecord | undefined): void {
     if (!this.#current.has(id)) this.#size += ENTRY_OVERHEAD + id.length;
     this.#size += (record?.text.length ?? 0) - (this.#current.get(id)?.text.length ?? 0);

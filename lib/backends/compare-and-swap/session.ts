@@ -8,6 +8,7 @@ import type { CompareAndSwapSettings } from './compare-and-swap.options.js';
 import { digestOwner, MAX_TURNS } from './lock.record.js';
 import type { Attempt, Grant, Refusal } from './lock.state.js';
 import { LockUpdater, type Operation } from './lock.updater.js';
+import type { KnownRecord } from './record.cache.js';
 import { type Planner, RecordStore, ROUND_TRIPS_PER_UPDATE, toUpdateError, type Updated } from './record.store.js';
 import { WaitPacer, type Watch } from './wait.pacer.js';
 
@@ -34,7 +35,9 @@ export class Session {
     this.#updater = new LockUpdater(this.#store, settings);
   }
 
-  updateLock<T>(key: string, operation: Operation<T>): Promise<Updated<T>> {
+  /** @param lastWritten saves a read if the cache has dropped the record */
+  updateLock<T>(key: string, operation: Operation<T>, lastWritten?: KnownRecord): Promise<Updated<T>> {
+    if (lastWritten) this.#store.recall(key, lastWritten);
     return this.#updater.run(key, operation);
   }
 

@@ -9,6 +9,7 @@ export const UNSUPPORTED_SERVER =
 
 const UNAUTHORIZED = 13;
 const AUTHENTICATION_FAILED = 18;
+const MAX_TIME_MS_EXPIRED = 50;
 /** Atlas uses this code for many problems, which only the message tells apart. */
 const ATLAS_ERROR = 8000;
 
@@ -66,6 +67,12 @@ export function toBackendError(error: unknown, collection: string): LockBackendE
   const message =
     'MongoDB did not confirm the operation. Check that the server is reachable. A replica set needs a primary and a majority of its members.';
   return new LockBackendError(message, { ...context, outcome: 'unknown', transient: true });
+}
+
+/** Whether the server ended the command at its `maxTimeMS`. A client with `timeoutMS` wraps that error. */
+export function isTimeLimitExceeded(error: unknown): boolean {
+  const { cause } = Object(error) as Error;
+  return [error, cause].some((each) => (Object(each) as DriverError).code === MAX_TIME_MS_EXPIRED);
 }
 
 function rejectsWrites({ message, code }: Error & DriverError): boolean {

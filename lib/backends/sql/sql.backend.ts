@@ -37,9 +37,9 @@ import { adoptFindings } from '../../core/diagnostics/strict-mode.js';
  * - Leases follow the clock of the database. If that clock jumps back, the keys of dead holders stay locked for that
  *   much longer.
  * - The application's type parsers and `sql_safe_updates` do not affect the statements.
- * - PostgreSQL and MariaDB renew many exclusive locks with one statement. A shared lock or a permit takes two statements
+ * - The SQL servers renew many exclusive locks with one statement. A shared lock or a permit takes two statements
  *   for each renewal.
- * - MySQL, and MariaDB without batches, renew each lease with its own statement. While those renewals fall behind, new
+ * - A server without batches renews each lease with its own statement. While those renewals fall behind, new
  *   calls fail, releases are retried in the background, and leases become `suspect`. A lease is lost only if its renewal
  *   waits for about half of the lease, so a short lease is at risk among many long ones.
  */

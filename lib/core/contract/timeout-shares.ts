@@ -33,9 +33,11 @@ export const TIMEOUT_SHARES = {
   /** The longest extension of a queue entry on a slow store. It outlasts a refresh that times out. */
   compareAndSwapWaiterTtl: 4,
 
+  /** The server ends a batch, so that a blocked document does not look like an outage. */
+  mongodbBatch: 0.75,
   /** The driver reports why no server is usable, for example that it is too old, only after this time. */
   mongodbServerSelection: 0.75,
-  /** The driver's other timeouts, which only clean up after a request has timed out. */
+  /** The driver's other timeouts, which clean up after a request has timed out. Until then, a late renewal counts. */
   mongodbDriver: 2.5,
   /** Connecting and creating the collection take several requests. */
   mongodbPrepare: 5,

@@ -1,19 +1,12 @@
 import type { RenewalStatements } from '../pool/batched-renewals.js';
 import { Batcher, type BatchStatement, type BatchValues } from '../pool/batcher.js';
-import { unwrapDriverError } from '../../../sql-common/diagnosis.js';
 import { diagnoseMysql } from '../../../sql-common/mysql.diagnosis.js';
 import type { ConnectionScheduler } from '../pool/connection-scheduler.js';
 import { type Grant, createGrant, type SentAt } from '../table/lock-table.js';
 import { parseToken } from '../table/common.statements.js';
+import { createFindLost, encodeBatch, isRolledBack } from './mysql.batch.js';
 import type { MysqlPool } from './mysql.pool.js';
 import { mariadbBatchStatements } from './mysql.statements.js';
-
-/**
- * SQLSTATE classes that prove that the statement was rolled back, such as invalid data, a conflict or unsupported SQL.
- */
-const ROLLED_BACK_SQLSTATE = /^(0A|22|23|40|42|45)\w{3}$/;
-/** These errors also prove a rollback, but their SQLSTATE is HY000. */
-const ROLLED_BACK_CODES = new Set(['ER_LOCK_WAIT_TIMEOUT', 'ER_CHECKREAD', 'ER_UNSUPPORTED_PS']);
 
 /** A row as the batch statement left it. `takeMany` and `freeMany` also return the unchanged rows. */
 interface BatchResultRow {
@@ -26,7 +19,7 @@ interface BatchResultRow {
 
 /**
  * Acquires, renews or releases many keys with one statement. This works only on MariaDB: MySQL has no RETURNING
- * clause, and its writes always wait for locked rows.
+ * clause.
  */
 export class MariadbBatches {
   readonly #takeBatcher: Batcher<BatchResultRow>;
@@ -40,14 +33,7 @@ export class MariadbBatches {
     const renewals = createBatchStatement(pool, renewMany);
     this.renewalStatements = {
       renewMany: { run: (batch) => renewals.run(batch.map(withoutTokens)), isRolledBack },
-      findLost: {
-        async run(batch) {
-          const values = findLost.bind({ rows: encodeBatch(batch) });
-          const { result } = await pool.execute({ text: findLost.text, values });
-          return new Map((result as unknown[][]).map((row) => [String(findLost.read(row).key), true]));
-        },
-        isRolledBack,
-      },
+      findLost: createFindLost(pool, findLost),
       isRefusal: (error) => isRolledBack(error) && diagnoseMysql(error).kind !== 'conflict',
     };
     this.#freeBatcher = new Batcher(scheduler, 'holder', createBatchStatement(pool, freeMany));
@@ -89,16 +75,6 @@ export class MariadbBatches {
 
 function withoutTokens([key, name = '', leaseMs = 0]: BatchValues): BatchValues {
   return [key, name, 0, leaseMs];
-}
-
-/** The table stores keys as bytes. Hex encoding protects them from character set conversion. */
-function encodeBatch(batch: readonly BatchValues[]): string {
-  return JSON.stringify(batch.map(([key, ...others]) => [Buffer.from(key).toString('hex'), ...others]));
-}
-
-function isRolledBack(error: unknown): boolean {
-  const { code, sqlState } = unwrapDriverError(error);
-  return ROLLED_BACK_CODES.has(String(code)) || ROLLED_BACK_SQLSTATE.test(String(sqlState));
 }
 
 function createBatchStatement(

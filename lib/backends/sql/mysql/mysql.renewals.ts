@@ -1,8 +1,7 @@
-import { BatchedRenewals } from '../pool/batched-renewals.js';
+import { BatchedRenewals, type RenewalStatements } from '../pool/batched-renewals.js';
 import type { OnWarning } from '../../../core/backend/backend-warnings.js';
 import type { ConnectionScheduler } from '../pool/connection-scheduler.js';
 import type { SentAt } from '../table/lock-table.js';
-import type { MariadbBatches } from './mariadb.batches.js';
 import type { MysqlPool } from './mysql.pool.js';
 import { MysqlRunner } from './mysql.runner.js';
 import type { mysqlStatements } from './mysql.statements.js';
@@ -15,6 +14,12 @@ interface RenewalParams {
   /** The owner's short name. */
   readonly name: string;
   readonly leaseMs: number;
+}
+
+export interface RenewalBatches {
+  readonly renewalStatements: Omit<RenewalStatements, 'renew'>;
+  /** Whether the server must be treated as one without batches for now. */
+  readonly isSuspended?: boolean;
 }
 
 /**
@@ -39,7 +44,7 @@ export class MysqlRenewals {
     private readonly scheduler: ConnectionScheduler,
     private readonly statement: ReturnType<typeof mysqlStatements>['renew'],
     onWarning: OnWarning,
-    batches?: MariadbBatches,
+    private readonly batches?: RenewalBatches,
   ) {
     this.#runner = new MysqlRunner((_priority, query) => pool.execute(query));
     const renew = (key: string, name: string, leaseMs: number): Renewal => this.#send({ key, name, leaseMs });
@@ -47,7 +52,9 @@ export class MysqlRenewals {
   }
 
   async renew(params: RenewalParams): Renewal {
-    if (this.#batched) return await this.#batched.renew(params.key, params.name, params.leaseMs);
+    if (this.#batched && this.batches?.isSuspended !== true) {
+      return await this.#batched.renew(params.key, params.name, params.leaseMs);
+    }
     if (!this.scheduler.hasBacklog('holder')) return await this.scheduler.run('holder', () => this.#send(params));
     return await this.#enqueue(params);
   }

@@ -36,8 +36,9 @@ export class MysqlRunner {
     priority: Priority,
     statement: Statement<P, C>,
     params: Params<NoInfer<P>>,
+    hasWaited = false,
   ): Promise<{ readonly row: Columns<C> | undefined; readonly sent: SentAt }> {
-    const { result, sent } = await this.#run(priority, statement, params);
+    const { result, sent } = await this.#run(priority, statement, params, hasWaited);
     const [row] = Array.isArray(result) ? (result as unknown[][]) : [];
     return { row: row && statement.read(row), sent };
   }

@@ -303,6 +303,45 @@ WHERE name = :key AND expires_at > ${NOW} AND wanted_until <= ${NOW} + ${MARKER_
   };
 }
 
+/** Returns the keys of the batch `asked` that `renew` would not match. It does not wait for locked rows. */
+function findLostStatement(table: string, asked: string) {
+  return sql('rows')`SELECT ${{ key: 'UNHEX(hex_name)' }} FROM ${asked}
+LEFT JOIN ${table} AS held FORCE INDEX (PRIMARY) ON held.name = UNHEX(hex_name)
+WHERE (${HOLDER} = who AND expires_at > ${NOW}) IS NOT TRUE`;
+}
+
+/**
+ * Builds MySQL's batch statements. Each takes one JSON array with an element per key: the key in hex, the owner's name
+ * and the lease in ms.
+ */
+export function mysqlBatchStatements(table: string) {
+  const asked = `JSON_TABLE(:rows, '$[*]' COLUMNS (
+  place FOR ORDINALITY,
+  hex_name varchar(1024) CHARACTER SET ascii PATH '$[0]',
+  who varchar(64) CHARACTER SET ascii COLLATE ascii_bin PATH '$[1]',
+  lease bigint PATH '$[2]'
+)) AS asked`;
+  const isHeld = `${HOLDER} = who AND expires_at > ${NOW}`;
+  return {
+    /**
+     * Runs `renew` for up to 64 keys. Bit n of the insert ID is set if the key at index n was renewed.
+     *
+     * The subquery checks and locks each row, and skips locked rows. The update repeats the check, in case a compatible
+     * server takes no locks in a subquery. The join orders and the index are fixed, because a scan would lock the rows
+     * of other keys.
+     */
+    renewMany: asVital(sql('rows')`UPDATE (
+  SELECT name AS held_name, who, lease, BIT_OR(1 << (place - 1)) OVER () AS places
+  FROM ${asked} STRAIGHT_JOIN ${table} AS held FORCE INDEX (PRIMARY) ON name = UNHEX(hex_name)
+  WHERE ${isHeld} FOR UPDATE OF held SKIP LOCKED
+) AS due STRAIGHT_JOIN ${table} AS l FORCE INDEX (PRIMARY) ON name = held_name
+SET expires_at = ${extendExpiry('lease')} + 0 * LAST_INSERT_ID(places)
+WHERE ${isHeld}`),
+
+    findLost: findLostStatement(table, asked),
+  };
+}
+
 /**
  * Builds MariaDB's batch statements. Each takes one JSON array with an element per key: the key in hex, the owner's
  * queue entry (for `renewMany` and `findLost`, its name), a number of tokens and, except for `freeMany`, the lease in ms.
@@ -356,10 +395,7 @@ WHERE ${HOLDER} = who AND expires_at > ${NOW} FOR UPDATE SKIP LOCKED`,
       ),
     ),
 
-    /** Returns the keys that `renew` would not match. It does not wait for locked rows. */
-    findLost: sql('rows')`SELECT ${{ key: 'UNHEX(hex_name)' }} FROM ${asked}
-LEFT JOIN ${table} AS held FORCE INDEX (PRIMARY) ON held.name = UNHEX(hex_name)
-WHERE (${HOLDER} = who AND expires_at > ${NOW}) IS NOT TRUE`,
+    findLost: findLostStatement(table, asked),
 
     /**
      * Runs `free` for each key, with the same condition under the row lock. It is an INSERT, because an UPDATE cannot

@@ -82,12 +82,13 @@ export class MysqlTable extends MysqlSharedTable implements LockTable {
       for (let attempt = 0; attempt < MAX_ACQUIRE_ATTEMPTS; attempt++) {
         // If `take` has just failed, a caller that will not join the queue only needs to read the row.
         const skipsAcquire = attempt === 0 && isUncontended && !joinsQueue;
-        const result = skipsAcquire ? undefined : await this.#attempt(owner, params, joinsQueue);
+        const hasWaited = isUncontended || attempt > 0;
+        const result = skipsAcquire ? undefined : await this.#attempt(owner, params, joinsQueue, hasWaited);
         const grant = result && parseGrant(result, turns, leaseMs);
         if (grant) return grant;
         hasJoined ||= result?.id === 1n;
-        const { row } = await this.#getRunner(owner).select('acquirer', this.sql.readStatus, { key });
-        if (row === undefined) await this.runner.update('acquirer', this.sql.insertFreeRow, { key });
+        const { row } = await this.#getRunner(owner).select('acquirer', this.sql.readStatus, { key }, true);
+        if (row === undefined) await this.runner.update('acquirer', this.sql.insertFreeRow, { key }, true);
         // Report a row that another owner holds. Otherwise retry: the key has become free, or it was already granted to
         // this owner, for example by an attempt whose reply was lost.
         else if (!getOwnerColumn(row).startsWith(entry) && Number(row.remainingMs) > 0) {
@@ -118,10 +119,11 @@ export class MysqlTable extends MysqlSharedTable implements LockTable {
   ): Promise<ReleaseResult | undefined> {
     const name = toShortName(owner);
     try {
-      if (keepMs <= 0) {
+      const triesHandoff = keepMs <= 0;
+      if (triesHandoff) {
         const isUncontended = !this.#contendedKeys.has(key) && !this.sessions.has(owner);
         if (isUncontended && (await this.#free(key, name + ENTRY_END, used, first))) return { hasWaiters: false };
-        const { id } = await this.#handOff(key, owner, used, again);
+        const { id } = await this.#handOff(key, owner, used, again, isUncontended);
         if (id === HANDED_OFF) {
           this.#contendedKeys.add(key);
           return { hasWaiters: false, isHandedOff: true };
@@ -129,7 +131,7 @@ export class MysqlTable extends MysqlSharedTable implements LockTable {
         if (id !== 0n) return { hasWaiters: false };
       }
       const params = { key, name, used, keepMs: Math.ceil(keepMs) };
-      const { id } = await this.#getRunner(owner).update('holder', this.sql.release, params);
+      const { id } = await this.#getRunner(owner).update('holder', this.sql.release, params, triesHandoff);
       return id === 0n ? undefined : { hasWaiters: id === 2n };
     } finally {
       this.sessions.end(owner);
@@ -160,7 +162,7 @@ export class MysqlTable extends MysqlSharedTable implements LockTable {
       const step = this.#overflow.nextStep(owner, poll);
       if (step === 'join') return undefined;
       if (step === 'writeOverflowMarker')
-        await this.#getRunner(owner).update('acquirer', this.sql.waitForRoom, { key, waitedMs: afterMs });
+        await this.#getRunner(owner).update('acquirer', this.sql.waitForRoom, { key, waitedMs: afterMs }, true);
       // The oldest waiter polls as often as the second in the queue. The others poll as they do behind an older marker.
       if (step === 'waitBehind') return { ...row, wantedMs: Infinity };
       if (step !== 'writeWaitMarker') return { ...row, waitersAhead: 1 };
@@ -168,7 +170,7 @@ export class MysqlTable extends MysqlSharedTable implements LockTable {
     const { ttlMs, refreshBelowMs } = capMarkerForRow(row, marker);
     if (row.wantedMs >= refreshBelowMs && row.isWriterWaiting) return row;
     const params = { key, ttlMs: Math.ceil(ttlMs) };
-    return (await this.#getRunner(owner).update('acquirer', this.sql.waitExclusive, params)).id === 1n
+    return (await this.#getRunner(owner).update('acquirer', this.sql.waitExclusive, params, true)).id === 1n
       ? row
       : undefined;
   }
@@ -209,14 +211,20 @@ export class MysqlTable extends MysqlSharedTable implements LockTable {
     return this.sessions.getRunner(owner) ?? this.runner;
   }
 
-  async #attempt(owner: string, params: AcquireParams, joinsQueue: boolean): Promise<UpdateResult> {
+  async #attempt(owner: string, params: AcquireParams, joinsQueue: boolean, hasWaited: boolean): Promise<UpdateResult> {
     const write = (runner: MysqlRunner) =>
       runner.update('acquirer', this.sql.acquireAndLock, { ...params, lockName: toSessionLockName(params.name) });
     const result = joinsQueue ? await this.sessions.lock(owner, write) : undefined;
-    return result ?? (await this.#getRunner(owner).update('acquirer', this.sql.acquire, params));
+    return result ?? (await this.#getRunner(owner).update('acquirer', this.sql.acquire, params, hasWaited));
   }
 
-  async #handOff(key: string, owner: string, used: number, again: string | undefined): Promise<UpdateResult> {
+  async #handOff(
+    key: string,
+    owner: string,
+    used: number,
+    again: string | undefined,
+    hasWaited: boolean,
+  ): Promise<UpdateResult> {
     const name = toShortName(owner);
     const nextName = again === undefined ? '' : toShortName(again);
     const params = {
@@ -232,7 +240,7 @@ export class MysqlTable extends MysqlSharedTable implements LockTable {
       (runner) => runner.update('holder', this.sql.handOffAndUnlock, params),
       ({ id }) => (id === HANDED_OFF ? again : undefined),
     );
-    return result ?? (await this.runner.update('holder', this.sql.handOff, params));
+    return result ?? (await this.runner.update('holder', this.sql.handOff, params, hasWaited));
   }
 
   async #free(key: string, entry: string, used: number, first: bigint | undefined): Promise<boolean> {

@@ -19,8 +19,8 @@
  * `inspect()`, claims and the renewals of shared leases, which can then be lost. A refused call fails with a transient
  * LockBackendError. Calls succeed again as soon as the sessions end, or the address leads to another server.
  *
- * On PostgreSQL and MariaDB, locked rows cost no exclusive lease on another key. On MySQL, and on a MariaDB without
- * batches, they can if the process also holds a key whose row is locked.
+ * Locked rows cost no exclusive lease on another key. On a server without batches, they can if the process also
+ * holds a key whose row is locked.
  *
  * A stalled process typically uses two to three times `poolSize` connections, and more with many leases. The pool finds
  * its sessions in `pg_stat_activity` or `information_schema.PROCESSLIST`, which needs no privilege. The limit does not

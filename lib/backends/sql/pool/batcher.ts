@@ -4,7 +4,7 @@ import { ServerStalledError } from '../../../sql-common/diagnosis.js';
 import type { Priority, ConnectionScheduler } from './connection-scheduler.js';
 import { getKnownOutcome } from './known-outcomes.js';
 
-/** A larger batch saves little more, and keeps its rows locked for longer. */
+/** A larger batch saves little more, and keeps its rows locked for longer. MySQL's `renewMany` allows no more. */
 const MAX_BATCH_SIZE = 64;
 /** Keys can join a batch for this long. They share its timeout, so a late key would have too little time. */
 const OPEN_MS = 100;
@@ -41,7 +41,7 @@ interface Batch<Result> {
  * Acquisitions, renewals and releases of exclusive locks have batches on PostgreSQL, and on MariaDB ≥ 10.11 unless
  * `binlog_format` is `STATEMENT`. One locked row must not block a batch. PostgreSQL skips that row, and so does MariaDB
  * in a renewal. MariaDB rejects any other batch with a locked row, so each key is then sent separately, and batching
- * pauses.
+ * pauses. MySQL batches only renewals, which skip locked rows too.
  */
 export class Batcher<Result> {
   /** This batch waits for a connection, so more keys can join it. */

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type * as compareAndSwap from '../../../../lib/backends/compare-and-swap/index.js';
 import type * as memory from '../../../../lib/backends/memory/index.js';
+import type * as mongodb from '../../../../lib/backends/mongodb/index.js';
 import type * as mysql from '../../../../lib/backends/sql/mysql/index.js';
 import type * as typeorm from '../../../../lib/backends/typeorm/index.js';
 import type * as core from '../../../../lib/core/index.js';
@@ -13,6 +14,7 @@ interface EntryPoints {
   fencing: typeof fencing;
   'backends/compare-and-swap': typeof compareAndSwap;
   'backends/memory': typeof memory;
+  'backends/mongodb': typeof mongodb;
   'backends/sql/mysql': typeof mysql;
   'backends/typeorm': typeof typeorm;
 }

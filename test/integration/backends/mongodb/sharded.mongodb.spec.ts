@@ -2,6 +2,8 @@ import { AsyncResource } from 'node:async_hooks';
 import { randomUUID } from 'node:crypto';
 import { type ClientSession, MongoClient } from 'mongodb';
 import { fencedTransaction, guard, mongodb } from '../../../../lib/backends/mongodb/index.js';
+import { MongodbAdapter } from '../../../../lib/backends/mongodb/mongodb.adapter.js';
+import { createSource } from '../../../../lib/backends/mongodb/mongodb.options.js';
 import { type Lease, Locker, StaleTokenError } from '../../../../lib/core/index.js';
 import { captureWarnings } from '../../../support/capture-warnings.js';
 import { SHARDS, startShardedMongodb } from '../../../support/servers/mongodb-sharded-cluster.js';
@@ -26,6 +28,19 @@ describe('a sharded MongoDB cluster', () => {
     await client.close();
     const warning = expect.stringMatching(/^NESTJS_LOCKED_MONGODB .*clock.*mongos/);
     expect(warnings).toEqual([warning, warning]);
+  }, 120_000);
+
+  it('sends no batches', async () => {
+    const client = new MongoClient(url, { monitorCommands: true });
+    const adapter = new MongodbAdapter(createSource({ client }, MongoClient));
+    adapter.setOperationTimeout(20_000);
+    await adapter.read('lock:first');
+    const commands: string[] = [];
+    client.on('commandStarted', ({ commandName }) => commands.push(commandName));
+
+    await Promise.all(Array.from({ length: 50 }, (_, index) => adapter.read(`lock:${index}`)));
+    expect(commands).toEqual(Array(50).fill('findAndModify'));
+    await client.close();
   }, 120_000);
 
   it("does not delay a new client's first fenced transaction while another one is open", async () => {

@@ -5,8 +5,10 @@ import { mysqlStatements } from '../../../../lib/backends/sql/mysql/mysql.statem
 import { Locker } from '../../../../lib/core/index.js';
 import { describeLockBackend } from '../../../../lib/testing/index.js';
 import { describeLockedRows } from '../../../support/fixtures/describe-locked-rows.js';
+import { describeMysqlRenewals } from '../../../support/fixtures/describe-mysql-renewals.js';
 import { describeOverflowMarker } from '../../../support/fixtures/describe-overflow-marker.js';
 import { describeSessionLocks } from '../../../support/fixtures/describe-session-locks.js';
+import { describeStatementOrder } from '../../../support/fixtures/describe-statement-order.js';
 import { openLockTable } from '../../../support/fixtures/sql.fixture.js';
 import { startMysql } from '../../../support/servers/mysql-server.js';
 import { CONCURRENT_RUNNER } from '../../../support/rounds.js';
@@ -93,6 +95,10 @@ describe('MySQL 8', () => {
   describeSessionLocks(() => server.url);
 
   describeLockedRows('mysql', () => server.url);
+
+  describeMysqlRenewals(() => server.url);
+
+  describeStatementOrder(() => server.url);
 
   describeLockBackend(
     'mysql',

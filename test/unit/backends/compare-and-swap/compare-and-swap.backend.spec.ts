@@ -1,5 +1,6 @@
 /* These tests use an imitation store and virtual time, so that they control each message and both clocks. */
 import { jest } from '@jest/globals';
+import { SENDS_BATCHES } from '../../../../lib/backends/compare-and-swap/batch.hints.js';
 import {
   type CompareAndSwapAdapter,
   compareAndSwapBackend,
@@ -61,6 +62,22 @@ describe('round trips', () => {
     const backend = await warmUp(open());
     for (let i = 0; i < 2; i++) await (await expectGrant(backend, { mayWait: true })).release({ used: 1 });
     expect(store.calls).toEqual(['swap', 'swap', 'swap', 'swap']);
+  });
+
+  it.each([
+    ['without a read if the adapter sends batches', true, ['swap']],
+    ['after a read on any other adapter', false, ['read', 'swap']],
+  ])('renews and releases a key that the cache has dropped %s', async (_, sendsBatches, calls) => {
+    const adapter = { ...store.createAdapter(), [SENDS_BATCHES]: sendsBatches };
+    const backend = compareAndSwapBackend(adapter);
+    const hold = await expectGrant(backend);
+
+    for (const [round, operate] of [() => hold.renew!(LEASE_MS), () => hold.release({ used: 1 })].entries()) {
+      for (let i = 0; i < 3_000; i++) await expectGrant(backend, { key: `${round}:${i}`.padEnd(500, '.') });
+      store.calls.length = 0;
+      expect(await operate()).toBeTruthy();
+      expect(store.calls).toEqual(calls);
+    }
   });
 
   it('needs no read for a key that another process used, if a conflict returns the record', async () => {

@@ -25,7 +25,11 @@ class SlowMysql {
     const execute = (query: string | { sql: string }, _: unknown, callback: (error: null, result: unknown) => void) => {
       const sql = typeof query === 'string' ? query : query.sql;
       if (/^UPDATE \S+ SET expires_at/.test(sql)) this.renewals++;
-      const rows = sql.startsWith('SELECT VERSION()') ? [['8.4.0', 1, 1, '', 0]] : sql.includes('@@') ? [['ROW']] : [];
+      const rows = sql.startsWith('SELECT VERSION()')
+        ? [['8.4.0', 1, 1, '', 0]]
+        : sql.includes('@@')
+          ? [['STATEMENT']]
+          : [];
       const result = sql.startsWith('SELECT') ? rows : { insertId: sql.startsWith('INSERT') ? 1_000 : 1 };
       setTimeout(() => callback(null, result), this.delayMs);
     };
@@ -33,7 +37,7 @@ class SlowMysql {
   }
 }
 
-describe('renewals on MySQL, which has no batches', () => {
+describe('renewals on a server that logs statements, which has no batches', () => {
   let server: SlowMysql;
   let dialect: MysqlDialect;
 

@@ -1,4 +1,5 @@
 /* A server or a shard that does not reply. The server is an IMITATION, and time is virtual. */
+import type { Lease } from '../../../../../lib/core/index.js';
 import { watch } from '../../../../support/core/fixture.js';
 import { Calls } from '../calls.js';
 import { advance } from '../fixtures.js';
@@ -15,6 +16,23 @@ import {
 } from './load.fixture.js';
 
 useRepeatableRuns();
+
+describe('a stall of 3 s', () => {
+  it('costs none of 500 leases, although the server then serves requests that have timed out', async () => {
+    await start(300, {}, 20);
+    const leases: Promise<Lease>[] = [];
+    while (leases.length < 500) {
+      leases.push(locker.acquire(`key ${leases.length}`));
+      if (leases.length % 10 === 0) await advance(60);
+    }
+    await advance(5_000);
+
+    server.stall(3_000);
+    await advance(20_000);
+
+    expect(countLost(await Promise.all(leases))).toBe(0);
+  });
+});
 
 describe('an outage of 4 s', () => {
   it('costs none of 1,000 leases', async () => {

@@ -1,0 +1,12 @@
+// What the backend and a built-in adapter with batches tell each other. Safety does not depend on it.
+
+import type { SwapRequest } from './adapter.js';
+
+/** The key of a property of an adapter: whether its requests share commands under load. */
+export const SENDS_BATCHES = Symbol('sends batches');
+
+/** A swap as an adapter with batches gets it. */
+export interface HintedSwapRequest extends SwapRequest {
+  /** Set if the swap neither renews nor ends a hold, so that another process may well have written the record last. */
+  readonly isGuess?: boolean;
+}

@@ -1,0 +1,110 @@
+import { LockShutdownError } from '../../core/contract/errors.js';
+import { TIMEOUT_SHARES } from '../../core/contract/timeout-shares.js';
+import type { SwapResult } from '../compare-and-swap/adapter.js';
+import type { HintedSwapRequest } from '../compare-and-swap/batch.hints.js';
+import { BatchPolicy } from './batch.policy.js';
+import { updateMany, type UpdateResult } from './bulk.update.js';
+import { CommandBatcher } from './command.batcher.js';
+import { DurableWriter } from './durable.writer.js';
+import { type LockDocument, READ_STAGE, toRecord, toSwapStages, type Update } from './lock.document.js';
+import { BACKEND_NAME, isTimeLimitExceeded, toBackendError } from './mongodb.errors.js';
+import type { LockCollection } from './mongodb.source.js';
+
+/** The numbers of unanswered requests at which batching starts. */
+const THRESHOLDS = {
+  /** Admission always allows this many. */
+  usual: 32,
+  /** A batch with a conflict takes two round trips. That pays once single requests would queue in the driver's pool of 100. */
+  conflicting: 128,
+};
+
+/** Runs an operation with a timeout, and converts its errors. */
+type Run = <T>(operation: (collection: LockCollection, timeoutMs: number) => Promise<T>) => Promise<T>;
+
+/** Sends each read and swap alone or in a batch, until it is closed. */
+export class UpdateSender {
+  readonly #writer = new DurableWriter();
+  readonly #policy = new BatchPolicy();
+  // Reads and conflicts need a `find`, which must not delay the other swaps.
+  readonly #swaps = this.#createBatcher(THRESHOLDS.usual);
+  readonly #reads = this.#createBatcher(THRESHOLDS.usual);
+  readonly #likelyConflicts = this.#createBatcher(THRESHOLDS.conflicting);
+  #isClosed = false;
+
+  constructor(private readonly run: Run) {}
+
+  /** Behind mongos, a shard that hangs would hold up the keys of the others. */
+  get sendsBatches(): boolean {
+    return !this.#writer.mayHaveShards;
+  }
+
+  async read(id: string): Promise<LockDocument> {
+    const result = this.#mayBatch(id) ? await this.#reads.send({ id }) : undefined;
+    return typeof result === 'object' ? result : this.#sendOne({ id });
+  }
+
+  async swap(request: HintedSwapRequest): Promise<SwapResult> {
+    const { id, version, isGuess } = request;
+    const batcher = isGuess && this.#policy.expectsConflicts ? this.#likelyConflicts : this.#swaps;
+    const result = await (this.#mayBatch(id) ? batcher.send(request) : this.#sendOne(request));
+    if (typeof result === 'string') return { outcome: result };
+
+    const current = toRecord(result);
+    if (current?.version === version) {
+      this.#policy.noteAppliedSwap(id);
+      return { outcome: 'applied', writtenAt: current.writtenAt };
+    }
+    this.#policy.noteConflict(request);
+    return { outcome: 'conflict', current };
+  }
+
+  /** Refuses further commands, because they would reopen the connections. */
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  #mayBatch(id: string): boolean {
+    return this.sendsBatches && this.#policy.allows(id);
+  }
+
+  #createBatcher(threshold: number): CommandBatcher<Update, UpdateResult> {
+    return new CommandBatcher<Update, UpdateResult>(threshold, {
+      sendOne: (update) => this.#sendOne(update),
+      sendMany: (batch) => this.#sendMany(batch),
+    });
+  }
+
+  async #sendOne(update: Update): Promise<LockDocument> {
+    this.#assertOpen();
+    const pipeline = [...toSwapStages(update), READ_STAGE];
+    const document = await this.run((collection, timeoutMs) =>
+      this.#writer.upsert(collection, update.id, pipeline, timeoutMs),
+    );
+    return document as LockDocument;
+  }
+
+  async #sendMany(batch: readonly Update[]): Promise<UpdateResult[]> {
+    this.#assertOpen();
+    const results = await this.run(async (collection, timeoutMs) => {
+      try {
+        return await updateMany(this.#writer, collection, batch, Math.ceil(TIMEOUT_SHARES.mongodbBatch * timeoutMs));
+      } catch (cause) {
+        const error = toBackendError(cause, collection.collectionName);
+        // An outage says nothing about the records, and the renewals need batches to catch up after it.
+        if (error.transient && !isTimeLimitExceeded(cause)) throw error;
+        if (!error.transient) this.#policy.noteRefusal();
+        // Some statements may have run. Single requests find that out, and report an error that persists.
+        return batch.map((): UpdateResult => 'unknown');
+      }
+    });
+
+    for (const [index, { id }] of batch.entries()) {
+      if (results[index] === 'unknown') this.#policy.noteMissingResult(id);
+    }
+    return results;
+  }
+
+  #assertOpen(): void {
+    if (this.#isClosed) throw new LockShutdownError({ backend: BACKEND_NAME });
+  }
+}

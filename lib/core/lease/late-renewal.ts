@@ -1,0 +1,21 @@
+/*
+ * After a short outage, a driver sends the requests that have queued in it, oldest first. They have timed out by then, and
+ * their retries wait behind them. If the server is slow, the leases would end before any reply is in time, although the
+ * server has renewed them all. A hold can therefore report a renewal that was confirmed after its timeout.
+ */
+
+import type { Hold } from '../contract/backend.js';
+
+/** A registered symbol, because the backend may come from another copy of this package. */
+export const WATCH_LATE_RENEWALS = Symbol.for('nestjs-locked:watch-late-renewals');
+
+/** @param deadline what `renew` would have returned, so it counts from when that request was sent */
+export type LateRenewalListener = (deadline: number) => void;
+
+interface LateRenewals {
+  [WATCH_LATE_RENEWALS]?(listener: LateRenewalListener): void;
+}
+
+export function watchLateRenewals(hold: Hold & LateRenewals, listener: LateRenewalListener): void {
+  hold[WATCH_LATE_RENEWALS]?.(listener);
+}
