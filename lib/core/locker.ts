@@ -410,8 +410,7 @@ export class Locker {
    * new load, without the lock. To avoid background reloads, omit `stale`.
    *
    * - If two caches use the same keys, pass a different `namespace` for each.
-   * - A value's timestamp is stored under `<key>#date`, so a key with that suffix is never cached. Validate a client's
-   *   value before you put it at the end of a key.
+   * - A key that ends with `#date` is never cached, because `<key>#date` stores a timestamp.
    * - A value that other code writes inherits the previous value's age, or is stale if there was none.
    * - Freshness depends on your clocks. If a process's clock is one minute behind, the values that it loads are fresh
    *   for one minute less.
@@ -499,14 +498,12 @@ export class Locker {
    * is no longer renewed. The key passes on when the holder's work has settled or its lease has run out, so two leases
    * are never valid together. This method waits up to 2.5 s for the holder to confirm, but not for the key to be free.
    *
-   * The effect depends on the kind of lock:
-   *
    * - **Several keys:** the call loses only the revoked key, and keeps the others until it settles.
    * - **Nested call:** a nested call on the revoked key throws LockLostError.
    * - **Observable or stream:** the key passes on once the Observable is unsubscribed or the stream is destroyed, even
    *   if a Promise inside is still running.
    * - **Read lock:** the readers of one process share a grant, so they all lose their leases. Other readers continue.
-   * - **Permit:** one permit ends. It counts towards the limit until its work has settled or its lease has run out.
+   * - **Permit:** one permit ends. It counts towards the limit until it passes on.
    * - **Scheduled job:** the tick is recorded as `failed`, and is not repeated. If the job's process is dead, another
    *   process takes the tick over instead.
    * - **Leader:** another candidate takes over. The revoked process rejoins the election a second after its callback

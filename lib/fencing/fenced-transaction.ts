@@ -22,45 +22,25 @@ import { UnitOfWork } from './transaction/scope/unit-of-work.js';
 type Work<Tx, T> = (tx: Tx) => Promise<T>;
 
 /**
- * The programmatic form of `transaction: true`. Runs the fencing check and `work` in one transaction, checks the lease,
- * and commits. After a deadlock, a serialization failure or a lock timeout, the check is retried while the lease is
- * held.
+ * Runs the fencing check and `work` in one transaction, as `transaction: true` does.
  *
- * You can read in one transaction and write in another under the same lease, because the first raises the fence against
- * earlier holders.
+ * ```ts
+ * import { fencedTransaction, pgTransactions } from 'nestjs-locked/fencing';
  *
- * **Timeouts.** An SQL server rolls the transaction back if it stays idle for longer than its shortest lease, and ends
- * a wait for a row lock after that time. MySQL and MariaDB round it up to whole seconds. The settings are:
+ * // Create the table of fenceTableDdl('postgres') first.
+ * await locks.using('item:1', { maxHold: '30s' }, (lease) =>
+ *   fencedTransaction(pgTransactions(pool), lease, (tx) =>
+ *     tx.query('UPDATE item SET stock = 100 WHERE id = 1'),
+ *   ),
+ * );
+ * ```
  *
- * - on PostgreSQL, `idle_in_transaction_session_timeout` and `lock_timeout`;
- * - on MariaDB, `idle_transaction_timeout`, `idle_write_transaction_timeout` and `innodb_lock_wait_timeout`;
- * - on MySQL, `wait_timeout` and `innodb_lock_wait_timeout`.
+ * Query on `tx`. You can read in one transaction and write in another under the same lease. After a conflict, the check
+ * is retried while the lease is held.
  *
- * If the lease is lost too, a timeout causes `LockLostError`, with the client's error as `cause`. Otherwise a lock wait
- * fails with the client's error 55P03 or 1205. After an idle timeout, your next query fails with the client's error. If
- * you send none, or use Prisma, the call throws `LockBackendError`. Except with Prisma, only the pool's own timeout
- * limits the wait for a connection.
+ * An SQL server ends an idle transaction, or a wait for a row, after the length of the shortest lease. Never call this
+ * function inside another transaction: `docs/reference/known-limits.md` lists the few that it detects.
  *
- * **Outer transactions.** Do not call this function inside another transaction. These are detected, so that the call
- * throws and a `@Locked` method warns:
- *
- * - `transaction: true`, `fencedTransaction()` of an SQL client, `@nestjs-cls/transactional` and
- *   `typeorm-transactional`;
- * - MikroORM's `em.transactional()` and Mongoose's `connection.transaction()`, if the client is a provider or is
- *   registered.
- *
- * All others are not detected, such as `prisma.$transaction()`, `dataSource.transaction()` and
- * `session.withTransaction()`. Inside those, the fenced transaction commits independently, and the two can block each
- * other.
- *
- * **Commit hooks.** An error in an ORM's hook after the commit only causes a warning. On MySQL and MariaDB, this
- * package sends COMMIT before the client does, so a hook such as MikroORM's `beforeTransactionCommit` runs too late to
- * write or to abort.
- *
- * With a claim in place of the lease, the lease length is 10 s, and an expired claim still commits until a newer owner
- * has raised the fence.
- *
- * @param client The result of a function such as `prismaTransactions()`.
  * @returns the result of `work`, after COMMIT
  * @throws StaleTokenError if a newer holder has written, or the tick is already committed. Nothing is written.
  * @throws LockLostError if the lease is lost before COMMIT. Nothing is written.

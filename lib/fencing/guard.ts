@@ -21,10 +21,8 @@ export interface GuardOptions extends FenceOptions {
  * Runs the fencing check inside your database transaction: throws if a newer lock holder has already written. This
  * function is unrelated to NestJS guards.
  *
- * Call it **first** in the transaction. The check locks the key's row in the fence table until the transaction ends. A
- * newer holder therefore waits for this transaction, and an older holder cannot write after a newer one. The check
- * normally takes one statement per key, and inserts missing rows automatically. Create the table with
- * `fenceTableDdl()`.
+ * Call it **first** in the transaction. The check locks the key's row in the table of `fenceTableDdl()` until the
+ * transaction ends, so a newer holder waits. It normally takes one statement per key, and inserts missing rows.
  *
  * Outside a transaction, the check does not protect your writes. Unless `NODE_ENV` is `production`, this function
  * detects that with one or two extra statements, and warns with `NESTJS_LOCKED_FENCING`. On MySQL with prepared
@@ -40,7 +38,7 @@ export interface GuardOptions extends FenceOptions {
  * @throws StaleTokenError if a newer holder has written, or the tick is already committed. Roll back the transaction.
  * @throws LockUsageError if `fence` is invalid, or the key is fenced by tokens from a different kind of backend. With
  * `strict`, also instead of the warning.
- * @throws LockLostError if a lease has been lost. No SQL is executed in that case.
+ * @throws LockLostError if a lease has been lost. No SQL is executed.
  * @throws LockOptionsError if an option is unknown or invalid
  */
 export async function guard(fence: Fence, execute: FenceExecutor, { tick, ...options }: GuardOptions): Promise<void> {

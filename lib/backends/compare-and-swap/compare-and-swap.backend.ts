@@ -24,18 +24,12 @@ import type { Watch } from './wait.pacer.js';
  * - Give all callers of a key the same `lease`, because a waiter uses its own lease to estimate when the holder must renew.
  * - A record fits 426 shared holders and 426 waiters, or fewer with `maxTextLength`. This also limits `permits`. Further
  *   requests wait in no particular order.
- * - If more processes wait for a key than its writes can serve, some lose their positions.
- * - Late arrivals can swap places, because they delay their write while the queue is long. A queue is long if it has more
- *   waiters than 500 ms divided by the round trip: 12 waiters at 40 ms.
- * - A waiter that crashes blocks the queue for 3 to 10 s, depending on its position, or for up to 4 × `operationTimeout` on
- *   a slow store. A waiter that pauses for that long loses its position.
- * - A process with a round trip above 400 ms may not get a key that a much faster process locks without a break.
  * - `operationTimeout` applies to each request. If the store stops responding, a waiting call fails after twice that time,
  *   and a call with `wait: 0` after up to four times. A write that takes more than a minute always fails.
  * - A call with `wait: 0` finds the key busy after 40 conflicts or `operationTimeout`, even if it is a reader among readers.
- * - A corrupt record fails its key with `LockBackendError` until you delete the record. A record in a newer format fails its
- *   key until you upgrade.
  * - A `LockBackend` that forwards its calls to this backend does not limit bursts. Wrap the adapter instead.
+ *
+ * `docs/reference/known-limits.md` has the limits under load, and those of the queue.
  *
  * @throws LockOptionsError if the adapter is incomplete, or an option is unknown or invalid
  */
@@ -63,9 +57,6 @@ export function compareAndSwapBackend(
  * - one read per 16 consecutive writes to a key, to see whether other processes need a pause;
  * - a wait of up to four round trips, and possibly a read, if the record has just changed and a renewal is due or the queue
  *   is long.
- *
- * A contended renewal takes three round trips, and two more for each further conflict. Waiters make way for it in the last
- * 70 % of a lease, for at most 7 s.
  */
 class CompareAndSwapBackend implements LockBackend {
   readonly name: string;

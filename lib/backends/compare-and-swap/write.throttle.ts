@@ -5,7 +5,12 @@ import { sleep } from '../../core/time/retry.js';
 import { TIMEOUT_SHARES } from '../../core/contract/timeout-shares.js';
 import type { AdapterClient } from './adapter.client.js';
 
-/** An urgent write of another process: a renewal that is due, or a release and the grant that follows it. */
+/**
+ * An urgent write of another process: a renewal that is due, or a release and the grant that follows it.
+ *
+ * A contended renewal takes three round trips, and two more for each further conflict. Waiters make way for it in the
+ * last 70 % of a lease, for at most 7 s.
+ */
 export type Rival = 'renewal' | 'handoff';
 
 /** This process's recent writes to the lock record of one key. */

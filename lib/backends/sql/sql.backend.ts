@@ -23,7 +23,7 @@ import { adoptFindings } from '../../core/diagnostics/strict-mode.js';
  * transaction.
  *
  * No lock depends on a session, so a small pool serves any number of locks. Each engine supplies its SQL, clock and
- * notifications.
+ * notifications: NOTIFY, a session lock, or on SQLite a watched file. Waiters also poll.
  *
  * - Acquiring and releasing usually take one statement each. A brief wait in the queue takes three in all on
  *   PostgreSQL, and five on MySQL and MariaDB. A process is queued after at most two statements, and can be overtaken
@@ -33,15 +33,12 @@ import { adoptFindings } from '../../core/diagnostics/strict-mode.js';
  *   isolation level. If the reply to a release is lost and the retry finds no lock, the first attempt is taken to have
  *   succeeded.
  * - If a failed call has acquired a lock, the backend releases that lock when the database recovers.
- * - A `password` function that throws counts as an outage: the application starts, and `onUnavailable` applies.
- * - Leases follow the clock of the database. If that clock jumps back, the keys of dead holders stay locked for that
- *   much longer.
+ * - Leases follow the clock of the database.
  * - The application's type parsers and `sql_safe_updates` do not affect the statements.
  * - The SQL servers renew many exclusive locks with one statement. A shared lock or a permit takes two statements
  *   for each renewal.
  * - A server without batches renews each lease with its own statement. While those renewals fall behind, new
- *   calls fail, releases are retried in the background, and leases become `suspect`. A lease is lost only if its renewal
- *   waits for about half of the lease, so a short lease is at risk among many long ones.
+ *   calls fail, and releases are retried in the background.
  */
 export class SqlBackend implements LockBackend {
   readonly name: string;

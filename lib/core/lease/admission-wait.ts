@@ -6,7 +6,8 @@
  * - Once admitted, it gets one operation timeout for the reply, even after its `wait`. Under a lasting overload, every
  *   caller is admitted just before its deadline, so none would be served otherwise.
  *
- * Time in which this process is blocked does not count towards an operation timeout.
+ * These deadlines also apply to `tryAcquire()` and `wait: 0`, and a caller keeps its `signal`. Time in which this process
+ * is blocked does not count towards an operation timeout.
  */
 
 import { LockBackendError } from '../contract/errors.js';

@@ -69,13 +69,11 @@ export interface BatchOption<N = number> {
    * therefore **wrong**: every item reads the same balance, and all writes but one are lost. Read once, decide for each
    * item in order, and write once.
    *
-   * The other arguments must be primitive values, Longs, ObjectIds or UUIDs. Any other object there, or a symbol, causes
-   * `LockUsageError`.
+   * The other arguments must be primitives (except symbols), Longs, ObjectIds or UUIDs.
    *
-   * Pass plain data as items. The method gets them in a frozen list. A call throws `LockUsageError` if an item is or
-   * contains a MikroORM entity, a promise, an iterator or a readable stream, or refers to more than 10,000 objects. A
-   * failed run cannot repeat if an item has changed. An object that fills a cache when it is read, such as a Mongoose
-   * document or a Luxon date, counts as changed.
+   * Items must be plain data, and arrive in a frozen list. An item must not be or contain a MikroORM entity, a promise,
+   * an iterator or a readable stream, or refer to more than 10,000 objects. Invalid arguments cause `LockUsageError`. A
+   * failed run cannot repeat if an item has changed, even by filling a cache, as Mongoose documents and Luxon dates do.
    *
    * `onBusy` and `onUnavailable` run in their caller's async context. With MikroORM, a call throws `LockUsageError` if the
    * caller's manager has its own filters, filter parameters, schema or session context, because the run would not apply them.

@@ -1,12 +1,6 @@
 /*
  * A method that resolves to an Observable has done its checks, but the Observable's work starts only with a subscription.
- * Both must run under one lease, or two calls of this method could both pass the check:
- *
- *     @Locked('order:<id>')
- *     async pay(id: string) {
- *       if (await this.isPaid(id)) throw new ConflictException();
- *       return this.payments.send('charge', id).pipe(concatMap(() => this.markPaid(id)));
- *     }
+ * Both must run under one lease, or two calls could both find an order unpaid, and both charge it.
  *
  * So the locked call does not end with the method. It keeps its leases, and offers them to the first subscriber:
  *
@@ -26,9 +20,6 @@
  * A subscription under a new lease causes a warning, because the method's checks may no longer be true. A call that has
  * joined an exclusive lease during the method or the offer ends before the subscription starts. On a read lock or a
  * permit, it runs beside the subscription, so both count as one holder.
- *
- * An Observable that waits for a task of its method deadlocks if that task waits for the key. The task's `wait` ends the
- * deadlock, but `once()` waits without a limit.
  *
  * `current-lease.ts` and `publisher-wait.ts` have the rules for tasks and listeners, and `lingering-leases.ts` those for
  * `wait: 0`.

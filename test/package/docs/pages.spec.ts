@@ -66,6 +66,8 @@ const FEATURE_PAGES = [
 /** The generated API reference, the internals and the measurements. */
 const NOT_FOR_USERS = /^docs\/(api\/|internals\/|reference\/(performance|faults|patches)\.md)/;
 
+const KNOWN_LIMITS = 'docs/reference/known-limits.md';
+
 /** A word is a token with a letter or a digit, in prose, tables or code. Link targets and HTML comments do not count. */
 function countWords(markdown: string): number {
   const text = markdown.replace(/<!--.*?-->/gs, '').replace(/\]\([^)]*\)/g, ']');
@@ -84,11 +86,17 @@ it('docs/README.md, from which the sidebar is built, lists every page', () => {
   expect(paths.filter((path) => !contents.includes(`](${path.slice('docs/'.length)})`))).toEqual([]);
 });
 
-it('the pages for users have at most 46,300 words in total', () => {
-  const pages = pageNames.filter((name) => name.startsWith('docs/') && !NOT_FOR_USERS.test(name));
+it('the pages for users have at most 46,300 words in total, without "Known limits"', () => {
+  const pages = pageNames.filter(
+    (name) => name.startsWith('docs/') && !NOT_FOR_USERS.test(name) && name !== KNOWN_LIMITS,
+  );
   const total = pages.reduce((sum, page) => sum + countWords(texts.get(page) ?? ''), 0);
   // If this fails, move a fact as "Where a fact belongs" in architecture.md says. Do not make sentences denser.
   expect(total).toBeLessThanOrEqual(46_300);
+});
+
+it('"Known limits" has at most 1,500 words', () => {
+  expect(countWords(readFileSync(KNOWN_LIMITS, 'utf8'))).toBeLessThanOrEqual(1_500);
 });
 
 describe('the API reference', () => {

@@ -11,10 +11,10 @@ export const MAX_WAITER_TTL_MS = 5_000;
  *
  * Keys: those of all operations, in order. `renew` and `drop` take only the lock key, and `mark` takes only the mark
  * key. Every other operation takes four keys, starting at index `k`:
- * - `KEYS[k]` lock: the lock value, `<first token>.<count>.<owner>`. It names the holder and its fencing tokens
- * - `KEYS[k + 1]` floor: the last fencing token issued, negated while the queue may have entries
- * - `KEYS[k + 2]` queue: a sorted set of the waiting owners, scored by arrival time
- * - `KEYS[k + 3]` waiters: a hash with each waiter's expiry, token count and wake-up channel
+ * - `KEYS[k]` lock: the holder and its fencing tokens
+ * - `KEYS[k + 1]` floor: the last fencing token issued
+ * - `KEYS[k + 2]` queue: the waiting owners
+ * - `KEYS[k + 3]` waiters: the details of each waiter
  *
  * Arguments: `ARGV[1]` consists of newline-terminated lines.
  * - Line 1: the Pub/Sub channel on which the caller receives wake-up notifications, or an empty line.

@@ -1,20 +1,16 @@
 /*
  * How a waiter learns of a release on MySQL and MariaDB, which have no notifications.
  *
- * On a contended key, a queue entry owns a session lock (GET_LOCK) that is named after it. The statement that creates the
- * entry takes the lock, and the statement that releases the key releases it. A waiter blocks on the lock of the entry
- * ahead, and calls `acquire` when that lock is free. Both writes run under the row lock, so a visible entry already has
- * its session lock, and a woken waiter's `acquire` runs after the release has committed.
+ * On a contended key, the statement that creates a queue entry takes a session lock (GET_LOCK) named after it. The key's
+ * release frees that lock. A waiter blocks on the lock of the entry ahead (state `User lock`), and then calls `acquire`.
+ * Both writes run under the row lock, so a visible entry already has its session lock, and a woken waiter's `acquire`
+ * follows the release's commit.
  *
  * Invariants:
  * - A session lock is only a hint. The row decides who holds the key, and a blocked statement never changes the row.
- * - Sessions are part of the pool, and leave one connection for holders and one for other statements.
+ * - At most two pooled connections are sessions. They leave one for holders and one for other statements.
  * - No statement waits for a session. If the owner's session is missing, blocked or broken, the statement uses the pool.
  * - A connection returns to the pool only without session locks.
- *
- * A process has at most two sessions: one with `poolSize: 3`, and none with `poolSize: 2`. A renewal may therefore need
- * a new connection, and its lease can be lost if new connections hang. A blocked waiter has the state `User lock` in
- * the process list.
  *
  * A waiter polls instead if:
  * - it is outside the queue, or the next release will erase the queue;

@@ -15,16 +15,10 @@
  * The statements are never cancelled. PostgreSQL would stop waiting for its standby and show the write to other
  * sessions, and a retry would then confirm a write that a failover can lose.
  *
- * Once about `poolSize` sessions wait for different keys, the process therefore refuses acquisitions, releases,
- * `inspect()`, claims and the renewals of shared leases, which can then be lost. A refused call fails with a transient
- * LockBackendError. Calls succeed again as soon as the sessions end, or the address leads to another server.
- *
  * Locked rows cost no exclusive lease on another key. On a server without batches, they can if the process also
  * holds a key whose row is locked.
  *
- * A stalled process typically uses two to three times `poolSize` connections, and more with many leases. The pool finds
- * its sessions in `pg_stat_activity` or `information_schema.PROCESSLIST`, which needs no privilege. The limit does not
- * apply behind a pooler, or on PostgreSQL with `track_activities = off` or `pg-native`.
+ * The pool finds its sessions in `pg_stat_activity` or `information_schema.PROCESSLIST`, which needs no privilege.
  */
 
 import { systemClock } from '../../../core/time/clock.js';

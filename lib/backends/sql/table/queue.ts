@@ -1,5 +1,5 @@
 /*
- * The queue of exclusive waiters on PostgreSQL, MySQL and MariaDB.
+ * The queue of exclusive waiters on PostgreSQL, MySQL and MariaDB. SQLite has no queue.
  *
  * The `owner` column lists the holder and then the waiters in arrival order: `holder|first|second|`. An acquire
  * statement that finds the key held appends the waiter's name. A release removes the holder's name, which hands the key
@@ -19,9 +19,6 @@
  *
  * A queue entry outlives one wait, because the next attempt follows immediately. The entry is cancelled when no local
  * caller is left. If a holder dies, its key goes to the first process that requests it after the lease.
- *
- * A waiter learns of a release through NOTIFY on PostgreSQL, a session lock on MySQL and MariaDB, and a watched file on
- * SQLite, which has no queue. A lost notification only causes a delay, because waiters also poll.
  */
 
 import { ENTRY_END } from './lock-row.js';

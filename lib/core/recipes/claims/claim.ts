@@ -31,7 +31,8 @@ export interface ReleaseClaimOptions extends KeyScope {
 
 /**
  * A claim at the time that it was read or written. Pass it to `fencedTransaction()`, `fencedUpdate()` or `guard()` in
- * place of a lease.
+ * place of a lease. A transaction then uses 10 s as the lease length, and an expired claim still commits until a newer
+ * owner has raised the fence.
  */
 export interface Claim {
   /** The key as the caller passed it. */

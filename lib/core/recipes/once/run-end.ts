@@ -19,6 +19,10 @@ export interface RunFacts {
   readonly isSignalUsed: boolean;
 }
 
+/**
+ * If only a fencing check has noticed the loss of the lease, and the callback catches that error, the job fails with
+ * StaleTokenError. A run that a deployment interrupts is taken over, even if the deployment changes the schedule.
+ */
 export function decideRunEnd(kind: RunKind, facts: RunFacts): RunEnd {
   const { hasThrown, isTickCommitted, isRevoked, isLost, isStopped, isSignalUsed } = facts;
   if (kind === 'once') return hasThrown ? 'unfinished' : 'done';

@@ -15,9 +15,6 @@
  * - After MAX_ATTEMPTS unfinished attempts, the tick is given up. `run-end.ts` decides which runs settle their tick,
  *   and which count as an attempt.
  * - Recording a run and releasing the lock need not be atomic. A crash between them only keeps the key locked for longer.
- *
- * If only a fencing check has noticed the loss of the lease, and the callback catches that error, the job fails with
- * StaleTokenError. A run that a deployment interrupts is taken over, even if the deployment changes the schedule.
  */
 
 import { randomUUID } from 'node:crypto';

@@ -35,45 +35,38 @@ type Manager = Methods<'getTransactionContext', Context | undefined> &
 const connectors = new WeakMap<object, (tx: RequestManager) => Cleanup[]>();
 
 /**
- * Connects fenced transactions to the `EntityManager` of MikroORM. Each starts with the filters of the request's manager
- * and an empty identity map. After COMMIT, its entities are merged into the request's manager.
+ * Connects fenced transactions to the `EntityManager` of MikroORM.
  *
- * **A joined method flushes at its end**, so that later SQL sees its changes and a new entity has its ID. An
- * `afterCreate` hook runs in that flush, so it does not see a value that the caller sets afterwards. The method does
- * not flush in these cases:
+ * ```ts
+ * import { MikroORM } from '@mikro-orm/core';
+ * import { mikroOrmTransactions } from 'nestjs-locked/fencing';
  *
- * - Its caller had unflushed changes.
- * - An entity lacks a required value, or an orphan is about to be removed. The caller may still complete either.
- * - A new entity has a `beforeCreate` hook or subscriber, or an `onCreate` that reads the entity.
+ * LockModule.forRootAsync({
+ *   inject: [MikroORM],
+ *   useFactory: (orm: MikroORM) => ({
+ *     backend: 'redis://localhost',
+ *     strict: true,
+ *     transactions: mikroOrmTransactions(orm.em),
+ *   }),
+ * });
+ * ```
  *
- * A hook may run queries, but one that runs before the write, such as `beforeUpdate`, must not populate a relation that
- * has changed. MikroORM can then lose the change without an error or a warning, as it does without this package. Load
- * that relation in `em.fork({ keepTransactionContext: true })` instead. Register a subscriber before the first method
- * joins, as in MikroORM's configuration.
+ * A method with `transaction: true` starts with the request's filters and an empty identity map, so load its entities
+ * inside it. After COMMIT, they are merged into the request's manager. The registered manager may be long-lived, so it
+ * gets no new entities.
  *
- * **Large transactions.** Once a method has joined, each flush and each of its statements scans the identity map. That
- * costs little while MikroORM writes rows in batches of 300. If each entity needs its own statement, the work grows
- * with the square of their number, so flush and `clear()` after every few hundred entities. That is the case if a hook
- * runs a query for each entity, or if each gets a new parent of its own type or a new value in a unique column.
+ * A joined method flushes at its end, so later SQL sees its changes, new entities have IDs, and `afterCreate` misses
+ * values that the caller sets later. It does not flush if:
  *
- * **Limits of the merge:**
+ * - its caller had unflushed changes;
+ * - an entity lacks a required value, or an orphan is about to be removed;
+ * - a new entity has a `beforeCreate` hook or subscriber, or an `onCreate` that reads the entity.
  *
- * - The registered manager itself may be long-lived, so it gets no new entities.
- * - If the request had already loaded a row, the method returns a second object that forwards to the first. Relations
- *   point to the first, and a collection's `remove()` and `contains()` do not always find the second. Load the row
- *   again to save it with another fork.
- * - If concurrent calls with different keys load the same row, the request gets the values that the last call to commit
- *   has read, which may be older.
- * - `nativeUpdate()` and raw SQL do not refresh the request's entities.
- * - A collection, or the inverse side of a one-to-one relation, is refreshed only if the method loads it too. It then
- *   has only the items that match the method's `populateWhere`.
- * - Each of the request's entities that a savepoint deletes costs one more query before COMMIT.
+ * Register subscribers before the first method joins. With `useContext: false`, the injected manager is outside the
+ * transaction, so use `currentTransaction(em)`. With MikroORM 7, the manager's `signal` aborts the method's queries, but
+ * not the fencing check, COMMIT or ROLLBACK.
  *
- * With `useContext: false`, the injected manager is outside the transaction, so use `currentTransaction(em)`.
- *
- * With MikroORM 7, the manager's `signal` aborts the method's queries, but not the fencing check, COMMIT or ROLLBACK. A
- * method that schedules its own next call keeps the entities of all its calls in memory, so schedule it from outside,
- * or use `@Interval()`.
+ * `docs/reference/known-limits.md` has the limits of hooks, large transactions and the merge.
  */
 export function mikroOrmTransactions<Client extends WithMethods<'transactional'>>(
   em: Client,

@@ -28,7 +28,11 @@ interface Write {
   isReloaded: boolean;
 }
 
-/** Keeps the assignments that happen during one flush. Create it just before the flush begins. */
+/**
+ * Keeps the assignments that happen during one flush. Create it just before the flush begins.
+ *
+ * If a query fills in a value, or a hook reloads the entity, it records the loaded values, which are no assignments.
+ */
 export class ColumnKeeper {
   readonly #em: EntityOwner;
   readonly #reportConflict: ReportConflict;

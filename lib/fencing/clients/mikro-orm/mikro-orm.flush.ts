@@ -28,7 +28,8 @@ type Manager = GuardedManager & Methods<'flush'>;
 const OPTIONAL_FLAGS = ['nullable', 'autoincrement', 'onCreate', 'generated', 'default', 'defaultRaw'];
 
 /**
- * Runs the body of a joined method, and then flushes if that is safe.
+ * Runs the body of a joined method, and then flushes if that is safe. It is not safe while the caller may still supply a
+ * required value, or give an orphan a new owner.
  *
  * @param em The manager of the transaction `tx`, or of a savepoint in it.
  */

@@ -24,7 +24,13 @@ export interface Pending {
   readonly orphans: readonly Entity[];
 }
 
-/** Tells the pending work of one flush from what other branches add to it. Create it just before the flush begins. */
+/**
+ * Tells the pending work of one flush from what other branches add to it. Create it just before the flush begins.
+ *
+ * If a query has put a moved or removed item back, its collection is not dirty, or a hook has reloaded the item. A
+ * hook's change to another entity reaches the next flush, if there is one, but an entity from its `em.create()` is
+ * discarded.
+ */
 export class PendingKeeper {
   readonly #em: EntityOwner;
   readonly #uow: UnitOfWork;

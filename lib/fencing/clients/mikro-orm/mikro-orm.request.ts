@@ -79,7 +79,7 @@ export function findRequest(em: RequestManager): FoundRequest {
 /** For the manager of each transaction: the request's rows that a savepoint has deleted, and all confirmed deletions. */
 const deletions = new WeakMap<object, { readonly unconfirmed: Entity[]; readonly deleted: Identity[] }>();
 
-/** MikroORM does not report whether a savepoint has rolled back, so this asks the database. */
+/** MikroORM does not report whether a savepoint has rolled back, so this sends one query for each deleted entity. */
 export async function confirmDeletions(tx: RequestManager): Promise<void> {
   const { unconfirmed = [], deleted } = deletions.get(tx) ?? {};
   for (const entity of unconfirmed.splice(0)) {

@@ -14,7 +14,11 @@ export interface ChangeSet {
   readonly persisted: boolean;
 }
 
-/** Values that a flush has taken out of an entity, such as unique ones, to write them with a later statement. */
+/**
+ * Values that a flush has taken out of an entity, to put them back and write them with a later statement: a unique value,
+ * or a reference to a row that is not inserted yet. A many-to-many collection in a cycle of new entities is replaced with
+ * an empty substitute until then.
+ */
 type ExtraUpdate = readonly [entity: Entity, names: string | string[], values: unknown, origin?: ChangeSet];
 
 export type UnitOfWork = ReturnType<EntityOwner['getUnitOfWork']> & {

@@ -27,21 +27,16 @@ export type SessionOf<Database> = Database extends { startSession(): Promise<inf
 type Work<T> = (session: ClientSession) => Promise<T>;
 
 /**
- * Runs `work` in a MongoDB transaction that is protected by the lease's fencing token, so that a stale lock holder cannot
- * commit. The lock may come from any backend. The server must be a replica set or a sharded cluster.
+ * Runs `work` in a MongoDB transaction that a stale lock holder cannot commit.
  *
- * **Pass `session` to every operation in `work`.** Other operations are neither fenced nor rolled back. Mongoose does
- * this for you if `transactionAsyncLocalStorage` is set.
+ * **Pass `session` to every operation**, or set Mongoose's `transactionAsyncLocalStorage`. Other operations are neither
+ * fenced nor rolled back.
  *
- * The fencing check runs first. While an earlier holder's transaction is still open, the check is retried for up to one
- * lease length, and `work` does not run. As with the driver's `withTransaction()`, `work` runs again if one of its own
+ * The fencing check runs first, and waits for an earlier holder's open transaction. `work` runs again if one of its
  * operations or the commit fails with a transient error.
  *
- * Do not call this function from `work`. An inner call on the same key is refused. On another key, it warns with
- * `NESTJS_LOCKED_FENCING`, because the inner transaction commits even if the outer one rolls back.
- *
- * With a claim in place of the lease, the lease length is 10 s, and an expired claim still commits until a newer owner
- * has raised the fence.
+ * Do not call this function from `work`. On another key, that only warns, and the inner transaction commits even if the
+ * outer one rolls back.
  *
  * @param database The database of the fence collection: `client.db()` or a Mongoose connection.
  * @returns the result of `work`, after a majority of the members has acknowledged the commit, or after `work` has called

@@ -14,6 +14,9 @@
  *
  * `$transaction()` is intercepted twice. The view sees a call before an extension's own `$transaction()` does, and the
  * class sees the calls that bypass the view. A call with no fenced transaction to join passes through both to Prisma.
+ *
+ * An extended client joins with its own extensions, whether it is kept, created for one call or copied with
+ * `Object.assign()`. A service's getter that is named like a model is ignored, as it is by Prisma.
  */
 
 import { LockUsageError } from '../../../core/contract/errors.js';

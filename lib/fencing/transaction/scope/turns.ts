@@ -16,9 +16,8 @@
  * A method's `wait`, `signal` and `onBusy` apply while an earlier part has one of its keys. Only the time in which
  * those earlier parts run counts towards its `wait`.
  *
- * There are two clocks. The time behind a busy key counts against the caller's `wait`, so it is measured on the Locker's
- * clock, like every other wait for a key. A stall must end before the database server's idle timeout, which runs in
- * real time, so it uses a real timer.
+ * The time behind a busy key is measured on the Locker's clock, like every other wait for a key. A stall uses a real
+ * timer, because it must end before the database server's idle timeout.
  */
 
 import type { Clock } from '../../../core/time/clock.js';

@@ -108,7 +108,8 @@ export const ALLOWED_DIFFERENCES: readonly AllowedDifference[] = [
   {
     name: 'on MySQL and MariaDB, COMMIT is sent as a query, so a closed client reports a failed query',
     passage: {
-      source: 'lib/fencing/fenced-transaction.ts',
+      page: 'docs/reference/known-limits.md',
+      heading: 'Fenced transactions',
       phrase: 'this package sends COMMIT before the client does',
     },
     applies: ({ own, fenced }, { url }) =>

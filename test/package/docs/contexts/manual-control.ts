@@ -1,3 +1,4 @@
+import { fenceEntity } from 'nestjs-locked/typeorm';
 import { Column, DataSource, Entity, PrimaryColumn } from 'typeorm';
 import { sqliteDriver } from '../../../support/clients/sqlite-engines.js';
 
@@ -14,7 +15,7 @@ export const dataSource = await new DataSource({
   type: 'better-sqlite3',
   driver: sqliteDriver(),
   database: 'items.db',
-  entities: [Item],
+  entities: [Item, fenceEntity('sqlite')],
   synchronize: true,
 }).initialize();
 await dataSource.manager.save(Item, { id: 1, stock: 5 });

@@ -95,7 +95,7 @@ export const EXCEPTIONS: readonly Exception[] = [
     instead: 'does not start with `transaction: true`, which needs Mongoose',
     check: ({ start }) => expect(start(defineService())).rejects.toThrow(/`transactions` option/),
   },
-  // docs/reference/transaction-errors.md, and the TSDoc of TypeORM's fencedTransaction()
+  // docs/reference/transaction-errors.md, and docs/reference/known-limits.md
   {
     rules: ['fails if the callback catches a duplicate key'],
     clients: /on (mariadb|mysql|sqlite)/,
@@ -176,7 +176,7 @@ export const EXCEPTIONS: readonly Exception[] = [
     instead: 'fails with its own message',
     error: { code: 'LOCK_USAGE', message: expect.stringContaining('rolled back its own transaction') },
   },
-  // docs/integrations/typeorm.md, and the TSDoc of TypeORM's fencedTransaction()
+  // docs/integrations/typeorm.md, and "The fencing check" in docs/internals/architecture.md
   {
     rules: ['sets the server timeouts to the lease length'],
     clients: /^TypeORM.* on mariadb/,

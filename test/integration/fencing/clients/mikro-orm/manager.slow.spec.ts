@@ -79,7 +79,7 @@ describe.each(MAJOR_VERSIONS)('a fenced transaction of MikroORM %s', (version) =
     });
   } else {
     // MikroORM 7 links each `TransactionContext` to the previous one. Once this test fails, run the one above on it too.
-    it('needs the advice of its TSDoc on pollers, as em.transactional() does', async () => {
+    it('needs the advice of "Known limits" on pollers, as em.transactional() does', async () => {
       expect(await countRetainedByPoller((work) => em.fork().transactional(work))).toEqual({
         managers: 10,
         entities: 10,
