@@ -43,7 +43,8 @@ export type {
 } from './diagnostics/channel.js';
 export { type Clock, type ClockTimer, systemClock } from './time/clock.js';
 export type { Quota } from './lease/context.js';
-export { currentLease, currentLeases, detached, findCurrentLease } from './lease/current-lease.js';
+export { currentLease, currentLeases, findCurrentLease } from './lease/current-lease.js';
+export { detached } from './lease/lease-scope.js';
 export {
   deadlineOf,
   MAX_LEASE_MS,

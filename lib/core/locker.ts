@@ -30,7 +30,7 @@ import { setProbe } from './locker-probe.js';
 import { warnAboutMissingValues } from './diagnostics/missing-value.js';
 import { Telemetry } from './diagnostics/telemetry.js';
 import type { LockerContext } from './lease/context.js';
-import { findInheritedLease, findJoinableLease } from './lease/current-lease.js';
+import { findInheritedLease, findJoinableLease } from './lease/joinable-lease.js';
 import type { HeldLease } from './lease/held-lease.js';
 import type { Lease } from './lease/lease.js';
 import type { LeaseSet } from './lease/lease-set.js';

@@ -1,7 +1,7 @@
 import { isServedSignal } from '../contract/batch-member.js';
 import type { Settings } from '../contract/options.js';
 import type { LockerContext } from '../lease/context.js';
-import { runWithLeases } from '../lease/current-lease.js';
+import { runWithLeases } from '../lease/lease-scope.js';
 import type { InternalLease } from '../lease/internal-lease.js';
 import type { Lease } from '../lease/lease.js';
 import { LeaseSet } from '../lease/lease-set.js';

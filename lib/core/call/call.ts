@@ -2,13 +2,8 @@ import type { Settings } from '../contract/options.js';
 import type { ObservedCall } from '../diagnostics/observed-call.js';
 import type { Caller, CallerLease, OwnLease } from '../lease/caller.js';
 import type { LockerContext } from '../lease/context.js';
-import {
-  getInheritedScopes,
-  getLeaseScope,
-  isHeldBySubscriber,
-  isLeftTask,
-  type LeaseScope,
-} from '../lease/current-lease.js';
+import { isHeldBySubscriber, isLeftTask } from '../lease/kept-scopes.js';
+import { getInheritedScopes, getLeaseScope, type LeaseScope } from '../lease/lease-scope.js';
 import type { InternalLease } from '../lease/internal-lease.js';
 import type { Fifo, FifoEntry } from '../util/fifo.js';
 

@@ -11,7 +11,7 @@
  */
 
 import { toStoreKey } from '../contract/key.js';
-import { listScopes } from '../lease/current-lease.js';
+import { listScopes } from '../lease/lease-scope.js';
 import type { InternalLease } from '../lease/internal-lease.js';
 
 /** Resolves when the leases of one call stop lingering. */

@@ -18,13 +18,8 @@ import { LockAbortedError, LockBusyError, LockTimeoutError } from '../contract/e
 import { toStoreKey } from '../contract/key.js';
 import type { Settings } from '../contract/options.js';
 import type { HeldScope, WaitingCall } from '../lease/caller.js';
-import {
-  findInheritedLease,
-  findJoinableLease,
-  type LeaseScope,
-  listLeases,
-  listScopes,
-} from '../lease/current-lease.js';
+import { findInheritedLease, findJoinableLease } from '../lease/joinable-lease.js';
+import { type LeaseScope, listLeases, listScopes } from '../lease/lease-scope.js';
 import type { InternalLease } from '../lease/internal-lease.js';
 import { describeCaller } from '../operations/describe-lock.js';
 import type { KeyQueueRegistry } from '../queue/key-queue-registry.js';

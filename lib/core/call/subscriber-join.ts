@@ -3,7 +3,7 @@
  * context, so its call joins the lease, but the Observable does not wait for that call.
  */
 
-import { getLeaseScope, isFollowUpOf, searchHeld } from '../lease/current-lease.js';
+import { getLeaseScope, isFollowUpOf, searchHeld } from '../lease/lease-scope.js';
 import type { InternalLease } from '../lease/internal-lease.js';
 import { describeCaller } from '../operations/describe-lock.js';
 import { quote } from '../util/record-text.js';

@@ -13,7 +13,8 @@
  */
 
 import { setImmediate } from 'node:timers/promises';
-import { getLeaseScope, hasJoinedKeptLease, listScopes } from '../lease/current-lease.js';
+import { hasJoinedKeptLease } from '../lease/kept-scopes.js';
+import { getLeaseScope, listScopes } from '../lease/lease-scope.js';
 import type { InternalLease } from '../lease/internal-lease.js';
 import { describeCaller } from '../operations/describe-lock.js';
 import { quote } from '../util/record-text.js';

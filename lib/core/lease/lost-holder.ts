@@ -6,14 +6,8 @@
 
 import timers from 'node:timers';
 import type { Settings } from '../contract/options.js';
-import {
-  findInheritedLease,
-  findJoinableLease,
-  isAbandoned,
-  isFollowUpOf,
-  searchHeld,
-  searchScopes,
-} from './current-lease.js';
+import { findInheritedLease, findJoinableLease } from './joinable-lease.js';
+import { isAbandoned, isFollowUpOf, searchHeld, searchScopes } from './lease-scope.js';
 import type { HolderState, InternalLease } from './internal-lease.js';
 import type { Lease } from './lease.js';
 import { findByKey, type LeaseSet } from './lease-set.js';

@@ -12,7 +12,7 @@
  */
 
 import type { LockerContext } from '../lease/context.js';
-import { detached, runWithLeases } from '../lease/current-lease.js';
+import { detached, runWithLeases } from '../lease/lease-scope.js';
 import { LockLostError, LockShutdownError } from '../contract/errors.js';
 import type { HeldLease } from '../lease/held-lease.js';
 import type { Lease } from '../lease/lease.js';

@@ -1,5 +1,5 @@
 import { StaleTokenError } from '../../core/contract/errors.js';
-import { searchScopes } from '../../core/lease/current-lease.js';
+import { searchScopes } from '../../core/lease/lease-scope.js';
 import { findByKey } from '../../core/lease/lease-set.js';
 import type { FencingToken } from './fencing-token.js';
 

@@ -1,7 +1,8 @@
 // The conditions under which a method with `transaction` can join an outer transaction on the same database client.
 
 import type { Settings } from '../../core/contract/options.js';
-import { findJoinableLease, getLeaseScope } from '../../core/lease/current-lease.js';
+import { findJoinableLease } from '../../core/lease/joinable-lease.js';
+import { getLeaseScope } from '../../core/lease/lease-scope.js';
 import { findByKey } from '../../core/lease/lease-set.js';
 import type { Locker } from '../../core/locker.js';
 import { quote } from '../../core/util/record-text.js';

@@ -4,7 +4,7 @@
  */
 
 import type { DiscoveryService } from '@nestjs/core';
-import { runAsSeparateCaller } from '../../core/lease/current-lease.js';
+import { runAsSeparateCaller } from '../../core/lease/lease-scope.js';
 import { intercept, type Method } from '../../core/util/intercept.js';
 import { discoverInstances } from './instances.js';
 import { warnAboutMissingInternal } from './missing-internal.js';

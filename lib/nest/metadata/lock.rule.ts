@@ -1,7 +1,7 @@
 // The parsed options of one lock decorator, and the settings that they give each call.
 
 import type { LockMode } from '../../core/contract/backend.js';
-import { findInheritedLease, findJoinableLease } from '../../core/lease/current-lease.js';
+import { findInheritedLease, findJoinableLease } from '../../core/lease/joinable-lease.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { toStoreKey } from '../../core/contract/key.js';
 import type { Lease } from '../../core/lease/lease.js';

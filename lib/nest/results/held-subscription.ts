@@ -16,7 +16,7 @@ import { finalize, type Observable, Subject, type Subscriber, takeUntil } from '
 import { captureContext } from '../../core/async-context/root-context.js';
 import { markCallEmitting } from '../../core/call/subscriber-join.js';
 import { checkResult } from '../../core/call/unfinished-result.js';
-import { getLeaseScope, runAsFollowUp } from '../../core/lease/current-lease.js';
+import { getLeaseScope, runAsFollowUp } from '../../core/lease/lease-scope.js';
 import type { LeaseOrSet } from '../metadata/lock.rule.js';
 import { getStream } from './result.kind.js';
 import { stopWhenLost, type StreamingOptions, waitUntilConsumed } from './streamed-result.js';

@@ -21,21 +21,15 @@
  * joined an exclusive lease during the method or the offer ends before the subscription starts. On a read lock or a
  * permit, it runs beside the subscription, so both count as one holder.
  *
- * `current-lease.ts` and `publisher-wait.ts` have the rules for tasks and listeners, and `lingering-leases.ts` those for
+ * `kept-scopes.ts` and `publisher-wait.ts` have the rules for tasks and listeners, and `lingering-leases.ts` those for
  * `wait: 0`.
  */
 
 import { hasBusyNestedCall, startLingering } from '../../core/call/lingering-leases.js';
 import { markCallUntraceable } from '../../core/call/unawaited-join.js';
-import {
-  findInheritedLease,
-  findJoinableLease,
-  getLeaseScope,
-  type LeaseScope,
-  markScopeOffered,
-  markScopeTaken,
-  runWithLeases,
-} from '../../core/lease/current-lease.js';
+import { findInheritedLease, findJoinableLease } from '../../core/lease/joinable-lease.js';
+import { markScopeOffered, markScopeTaken } from '../../core/lease/kept-scopes.js';
+import { getLeaseScope, type LeaseScope, runWithLeases } from '../../core/lease/lease-scope.js';
 import type { InternalLease } from '../../core/lease/internal-lease.js';
 import type { Locker } from '../../core/locker.js';
 import { describeCaller } from '../../core/operations/describe-lock.js';

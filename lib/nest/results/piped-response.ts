@@ -1,6 +1,6 @@
 import type { EventEmitter } from 'node:events';
 import { warnAboutUnfinishedWork } from '../../core/call/unfinished-result.js';
-import { isFollowUpOf, searchHeld } from '../../core/lease/current-lease.js';
+import { isFollowUpOf, searchHeld } from '../../core/lease/lease-scope.js';
 import type { RawResponse } from './response-end.js';
 
 /** A stream can be piped to any number of responses, but gets one listener. */

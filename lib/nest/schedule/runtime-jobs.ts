@@ -5,7 +5,7 @@ import { type Duration, parseDuration } from '../../core/contract/duration.js';
 import { LockOptionsError, LockUsageError } from '../../core/contract/errors.js';
 import { assertKnownOptions } from '../../core/contract/option-checks.js';
 import type { JobOptions } from '../../core/contract/options.js';
-import { detached } from '../../core/lease/current-lease.js';
+import { detached } from '../../core/lease/lease-scope.js';
 import type { Locker } from '../../core/locker.js';
 import type { Job } from '../../core/recipes/once/job.js';
 import type { JobWork } from '../../core/recipes/once/pending-ticks.js';

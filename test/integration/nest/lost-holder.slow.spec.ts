@@ -13,7 +13,7 @@ import { DataSource } from 'typeorm';
 import { afterCommit, currentLease, type Lease, Locked, LockService, memory, UseLock } from 'nestjs-locked';
 import { fenceTableDdl } from 'nestjs-locked/fencing';
 import { fencedTransaction } from 'nestjs-locked/typeorm';
-import { listScopes, runAsSeparateCaller } from '../../../lib/core/lease/current-lease.js';
+import { listScopes, runAsSeparateCaller } from '../../../lib/core/lease/lease-scope.js';
 import type { HeldLease } from '../../../lib/core/lease/held-lease.js';
 import { sqliteDriver } from '../../support/clients/sqlite-engines.js';
 import { Gate } from '../../support/gate.js';

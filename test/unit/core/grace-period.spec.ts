@@ -1,5 +1,5 @@
 import type { CallOptions } from '../../../lib/core/index.js';
-import { runAsSeparateCaller } from '../../../lib/core/lease/current-lease.js';
+import { runAsSeparateCaller } from '../../../lib/core/lease/lease-scope.js';
 import { delayReply } from '../../support/core/faulty-backend.js';
 import { Fixture, gate, NO_LEAKS, watch } from '../../support/core/fixture.js';
 

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { jest } from '@jest/globals';
 import { detached, every, type Lease, StaleTokenError, type UsingOptions } from '../../../lib/core/index.js';
-import { runAsSeparateCaller } from '../../../lib/core/lease/current-lease.js';
+import { runAsSeparateCaller } from '../../../lib/core/lease/lease-scope.js';
 import { rejectStaleToken } from '../../../lib/fencing/check/stale-token.js';
 import { FakeCache } from '../../support/core/fake-cache.js';
 import { failure, Fixture, gate, LEASE, NO_LEAKS, watch } from '../../support/core/fixture.js';

@@ -1,4 +1,4 @@
-import { runAsSeparateCaller } from '../../../lib/core/lease/current-lease.js';
+import { runAsSeparateCaller } from '../../../lib/core/lease/lease-scope.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
 import { Fixture } from '../../support/core/fixture.js';
 

@@ -18,7 +18,7 @@ import {
 } from 'nestjs-locked';
 import { insideTransaction } from 'nestjs-locked/fencing';
 import { bindLocks, FakeLocks } from 'nestjs-locked/testing';
-import { runAsSeparateCaller } from '../../../lib/core/lease/current-lease.js';
+import { runAsSeparateCaller } from '../../../lib/core/lease/lease-scope.js';
 import { FakeTransactionRunner } from '../../../lib/testing/fakes/fake-transactions.js';
 import {
   type Bank,

@@ -1,4 +1,4 @@
-import { searchScopes } from '../../lease/current-lease.js';
+import { searchScopes } from '../../lease/lease-scope.js';
 import { LockUsageError } from '../../contract/errors.js';
 import type { Lease } from '../../lease/lease.js';
 

@@ -1,5 +1,6 @@
 import type { LockerContext } from '../../lease/context.js';
-import { detached, findRunningLease } from '../../lease/current-lease.js';
+import { findRunningLease } from '../../lease/joinable-lease.js';
+import { detached } from '../../lease/lease-scope.js';
 import { LockShutdownError, LockUsageError } from '../../contract/errors.js';
 import { RetryLoop } from '../retry-loop.js';
 import { forceRun, type RunNowOptions } from './forced-run.js';

@@ -10,7 +10,7 @@
  * therefore keeps checking the record until the old schedule has not written to it for two of its periods.
  */
 
-import { detached } from '../../lease/current-lease.js';
+import { detached } from '../../lease/lease-scope.js';
 import { sleep } from '../../time/retry.js';
 import { hasUnsettledRun, type JobRecord } from './job-record.js';
 import type { JobRecordSnapshot } from './job-record.repository.js';

@@ -19,7 +19,7 @@
 
 import { randomUUID } from 'node:crypto';
 import type { TickEvent } from '../../diagnostics/channel.js';
-import { detached } from '../../lease/current-lease.js';
+import { detached } from '../../lease/lease-scope.js';
 import type { HeldLease } from '../../lease/held-lease.js';
 import { warn } from '../../warnings/warn.js';
 import { runJobCallback } from './job-callback.js';

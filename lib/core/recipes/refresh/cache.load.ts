@@ -1,6 +1,6 @@
 import type { LoadLock } from '../../call/recipe-calls.js';
 import type { LockerContext } from '../../lease/context.js';
-import { runWithLeases } from '../../lease/current-lease.js';
+import { runWithLeases } from '../../lease/lease-scope.js';
 import { isLockError, LockLostError } from '../../contract/errors.js';
 import type { InternalLease } from '../../lease/internal-lease.js';
 import type { Settings } from '../../contract/options.js';

@@ -16,7 +16,7 @@
  */
 
 import type { LockerContext } from '../../lease/context.js';
-import { detached } from '../../lease/current-lease.js';
+import { detached } from '../../lease/lease-scope.js';
 import { driftMs, marginMs } from '../../contract/deadline.js';
 import { LockShutdownError, LockUsageError } from '../../contract/errors.js';
 import { toStoreKey } from '../../contract/key.js';

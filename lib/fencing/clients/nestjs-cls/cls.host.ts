@@ -8,7 +8,7 @@
  * a method that has failed, so that their late writes do not commit on the application's client.
  */
 
-import { getLeaseScope, type LeaseScope } from '../../../core/lease/current-lease.js';
+import { getLeaseScope, type LeaseScope } from '../../../core/lease/lease-scope.js';
 import { getCaller, runAsCaller } from '../../../core/async-context/current-caller.js';
 import { ignoreErrors } from '../../../core/util/ignore-errors.js';
 import { addInterceptor } from '../../../core/util/intercept.js';

@@ -9,7 +9,7 @@
  *   committed.
  */
 
-import { detached } from '../../../core/lease/current-lease.js';
+import { detached } from '../../../core/lease/lease-scope.js';
 import type { InternalLease } from '../../../core/lease/internal-lease.js';
 import { isUndone, type SavepointState } from './savepoint-state.js';
 

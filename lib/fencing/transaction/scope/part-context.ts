@@ -4,7 +4,7 @@
  */
 
 import { ContextSlot } from '../../../core/async-context/context-slot.js';
-import type { LeaseScope } from '../../../core/lease/current-lease.js';
+import type { LeaseScope } from '../../../core/lease/lease-scope.js';
 import type { Turns } from './turns.js';
 
 /** A locked method that has begun or joined a transaction, and the leases under which it runs. */

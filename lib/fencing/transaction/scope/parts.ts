@@ -13,7 +13,7 @@
  */
 
 import { LockUsageError } from '../../../core/contract/errors.js';
-import { getLeaseScope } from '../../../core/lease/current-lease.js';
+import { getLeaseScope } from '../../../core/lease/lease-scope.js';
 import type { Clock } from '../../../core/time/clock.js';
 import { withTimeout } from '../../../core/time/watchdog.js';
 import { PendingWork } from '../../../core/util/pending-work.js';

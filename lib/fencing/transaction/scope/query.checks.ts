@@ -2,7 +2,8 @@
 // or `batch`, a reported mistake throws every time instead, which the caller must turn into the query's rejection.
 
 import { LockUsageError } from '../../../core/contract/errors.js';
-import { getLeaseScope, isInsideReentrantCall, listLeases } from '../../../core/lease/current-lease.js';
+import { isInsideReentrantCall } from '../../../core/lease/joinable-lease.js';
+import { getLeaseScope, listLeases } from '../../../core/lease/lease-scope.js';
 import { recordLoadSource } from '../../../core/recipes/refresh/enclosing-loads.js';
 import { decideQuery, type QuerySender } from './query-decision.js';
 import type { UnitOfWork } from './unit-of-work.js';

@@ -1,11 +1,6 @@
 import { toRolledBackError } from '../../../core/call/call-outcome.js';
-import {
-  getLeaseScope,
-  isInsideReentrantCall,
-  type LeaseScope,
-  listLeases,
-  listScopes,
-} from '../../../core/lease/current-lease.js';
+import { isInsideReentrantCall } from '../../../core/lease/joinable-lease.js';
+import { getLeaseScope, type LeaseScope, listLeases, listScopes } from '../../../core/lease/lease-scope.js';
 import { ContextSlot } from '../../../core/async-context/context-slot.js';
 import { getCaller, runAsCaller } from '../../../core/async-context/current-caller.js';
 import type { Lease } from '../../../core/lease/lease.js';

@@ -5,7 +5,7 @@ import { Injectable } from '@nestjs/common';
 import { EventEmitter2, EventEmitterModule, OnEvent } from '@nestjs/event-emitter';
 import { defer, lastValueFrom, type Observable } from 'rxjs';
 import { Locked, type LockedOptions } from 'nestjs-locked';
-import { runAsSeparateCaller } from '../../../../lib/core/lease/current-lease.js';
+import { runAsSeparateCaller } from '../../../../lib/core/lease/lease-scope.js';
 import { captureWarnings } from '../../../support/capture-warnings.js';
 import { boot } from '../../../support/nest/application.js';
 import { KEY, Shop } from './shop.js';

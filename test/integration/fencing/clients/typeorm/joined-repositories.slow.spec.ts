@@ -15,7 +15,7 @@ import {
   plainTransaction,
 } from '../../../../../lib/backends/typeorm/index.js';
 import { detached, Locker, LockUsageError, StaleTokenError } from '../../../../../lib/core/index.js';
-import { runAsSeparateCaller } from '../../../../../lib/core/lease/current-lease.js';
+import { runAsSeparateCaller } from '../../../../../lib/core/lease/lease-scope.js';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
 import {
   acquireOlderAndNewer,

@@ -10,7 +10,7 @@ import { DataSource } from 'typeorm';
 import { currentLease, Locked, LockService, memory } from 'nestjs-locked';
 import { currentTransaction, fencedTransaction, plainTransaction } from 'nestjs-locked/typeorm';
 import { fenceTableDdl } from 'nestjs-locked/fencing';
-import { runAsSeparateCaller } from '../../../../../lib/core/lease/current-lease.js';
+import { runAsSeparateCaller } from '../../../../../lib/core/lease/lease-scope.js';
 import { sqliteDriver } from '../../../../support/clients/sqlite-engines.js';
 import { boot, getResultOrCode } from '../../../../support/nest/application.js';
 
