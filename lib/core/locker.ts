@@ -130,7 +130,7 @@ export class Locker {
     this.#context = {
       backend,
       client,
-      incidents: this.#operations,
+      incidents: this.#operations.incidents,
       waitStrategy: createWaitStrategy(backend),
       outages: new OutageDetector(clock),
       clock,
