@@ -43,7 +43,7 @@ export class ReentrantCalls {
   /** Resolves when it is the call's turn. The caller must then call `markRunning` or `leave`. */
   async enter(key: string, call: Caller): Promise<void> {
     if (call.triesOnce && !this.allowsConcurrency && !this.isIdle)
-      throw this.#waiters.createBusyError(call, call.since);
+      throw this.#waiters.errors.createBusyError(call, call.since);
     const waiter = this.#waiters.enqueue(key, call);
     this.#startNext();
     await waiter.promise;

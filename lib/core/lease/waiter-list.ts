@@ -2,25 +2,16 @@ import { setMaxListeners } from 'node:events';
 import { type Busy, isBusy } from '../contract/backend.js';
 import type { ClockTimer } from '../time/clock.js';
 import type { LockerContext } from './context.js';
-import {
-  type HolderHere,
-  LockAbortedError,
-  type LockBackendError,
-  LockBusyError,
-  LockQuotaError,
-  LockShutdownError,
-  LockTimeoutError,
-} from '../contract/errors.js';
+import { type LockBackendError, LockTimeoutError } from '../contract/errors.js';
 import { Fifo, type FifoEntry } from '../util/fifo.js';
 import type { AdmissionWait } from './admission-wait.js';
 import type { Caller, WaitingCall } from './caller.js';
 import { KeyRequests } from './key-requests.js';
 import type { Settings } from '../contract/options.js';
+import { type DescribeLocalHolder, WaiterErrors } from './waiter-errors.js';
 
 /** How long after a waiter's deadline the reply to its last attempt may still arrive. */
 const GRACE_MS = 50;
-
-const BUSY: Busy = { busy: true };
 
 /** One call that is waiting for a key. */
 export class Waiter<Granted> implements WaitingCall, FifoEntry<Waiter<Granted>> {
@@ -71,6 +62,7 @@ export class Waiter<Granted> implements WaitingCall, FifoEntry<Waiter<Granted>> 
  */
 export class WaiterList<Granted> {
   readonly requests: KeyRequests;
+  readonly errors: WaiterErrors;
   readonly #waiters = new Fifo<Waiter<Granted>>();
   #timer: ClockTimer | undefined;
   #timerAt = Infinity;
@@ -80,10 +72,10 @@ export class WaiterList<Granted> {
     private readonly storeKey: string,
     /** Called after a waiter times out or aborts, so that the acquire loop can stop if the list is empty. */
     private readonly onWaiterLeft: () => void,
-    /** Describes the caller in this process that has held the key since the given time, if there is one. */
-    private readonly describeLocalHolder: (since: number) => HolderHere | undefined = () => undefined,
+    describeLocalHolder: DescribeLocalHolder = () => undefined,
   ) {
     this.requests = new KeyRequests(context, storeKey);
+    this.errors = new WaiterErrors(context, storeKey, describeLocalHolder);
   }
 
   get head(): Waiter<Granted> | undefined {
@@ -105,26 +97,17 @@ export class WaiterList<Granted> {
    */
   enqueue(key: string, call: Caller): Waiter<Granted> {
     const { signal, batch } = call.settings;
-    const error = this.#findRefusal(call);
+    const error = this.errors.findRefusal(call, this.size);
     if (error) throw this.reportRefusal(call, error);
+
     const waiter = new Waiter<Granted>(key, call, this.context.clock.mono());
     waiter.capDeadline(waiter.since + this.context.maxWaitMs);
-    if (signal) {
-      const onAbort = (): void => {
-        // `once` has removed this listener already. Removing it again would search through all the others.
-        waiter.removeAbortListener = undefined;
-        this.#reject(waiter, new LockAbortedError(this.#errorContext(signal.reason)));
-        this.onWaiterLeft();
-      };
-      // Many waiters may share one signal, such as that of a request or of shutdown. Every listener is removed again,
-      // so this is not a leak.
-      setMaxListeners(0, signal);
-      signal.addEventListener('abort', onAbort, { once: true });
-      waiter.removeAbortListener = () => signal.removeEventListener('abort', onAbort);
-    }
+    if (signal) this.#rejectOnAbort(waiter, signal);
+
     this.#waiters.push(waiter);
     this.context.counts.waiting++;
     this.#scheduleTimer(this.#getHardDeadline(waiter));
+
     batch?.onQueued({
       suspend: () => this.#suspend(waiter),
       resume: () => this.#resume(waiter),
@@ -137,8 +120,24 @@ export class WaiterList<Granted> {
     return waiter;
   }
 
+  #rejectOnAbort(waiter: Waiter<Granted>, signal: AbortSignal): void {
+    const onAbort = (): void => {
+      // `once` has removed this listener already. Removing it again would search through all the others.
+      waiter.removeAbortListener = undefined;
+      this.#reject(waiter, this.errors.createAbortedError(signal.reason));
+      this.onWaiterLeft();
+    };
+
+    // Many waiters may share one signal, such as that of a request or of shutdown. Every listener is removed again,
+    // so this is not a leak.
+    setMaxListeners(0, signal);
+    signal.addEventListener('abort', onAbort, { once: true });
+    waiter.removeAbortListener = () => signal.removeEventListener('abort', onAbort);
+  }
+
   #suspend(waiter: Waiter<Granted>): boolean {
     if (!waiter.isWaiting || waiter.deadline <= this.context.clock.mono()) return false;
+
     this.#remove(waiter);
     waiter.call.suspend();
     return true;
@@ -152,7 +151,8 @@ export class WaiterList<Granted> {
     waiter.capDeadline(clock.mono() + maxWaitMs);
     this.#waiters.unshift(waiter);
     counts.waiting++;
-    if (this.context.isClosed()) this.#reject(waiter, new LockShutdownError(this.#errorContext(undefined)));
+
+    if (this.context.isClosed()) this.#reject(waiter, this.errors.createShutdownError());
     else this.#scheduleTimer(waiter.hardDeadline);
   }
 
@@ -170,7 +170,7 @@ export class WaiterList<Granted> {
   rejectExpired(triedAt: number, reply: Busy | LockBackendError): void {
     for (const waiter of [...this.#waiters]) {
       if (waiter.deadline > triedAt) continue;
-      this.#reject(waiter, isBusy(reply) ? this.createBusyError(waiter.call, waiter.since, reply) : reply);
+      this.#reject(waiter, isBusy(reply) ? this.errors.createBusyError(waiter.call, waiter.since, reply) : reply);
     }
   }
 
@@ -181,8 +181,9 @@ export class WaiterList<Granted> {
   rejectOverdue(): void {
     // These waiters were not waiting for that holder.
     if (this.requests.admissionWait) return;
+
     for (let { head } = this; head && this.#isOverdue(head); { head } = this) {
-      this.#reject(head, this.createBusyError(head.call, head.since));
+      this.#reject(head, this.errors.createBusyError(head.call, head.since));
       this.onWaiterLeft();
     }
   }
@@ -194,13 +195,16 @@ export class WaiterList<Granted> {
    */
   rejectTryOnce(includeHead = false): void {
     for (const waiter of [...this.#waiters]) {
-      if (waiter.triesOnce && (includeHead || waiter !== this.head))
-        this.#reject(waiter, this.createBusyError(waiter.call, waiter.since));
+      if (waiter.triesOnce && (includeHead || waiter !== this.head)) {
+        this.#reject(waiter, this.errors.createBusyError(waiter.call, waiter.since));
+      }
     }
   }
 
   rejectAll(error: unknown, filter: (call: Caller) => boolean = () => true): void {
-    for (const waiter of [...this.#waiters]) if (filter(waiter.call)) this.#reject(waiter, error);
+    for (const waiter of [...this.#waiters]) {
+      if (filter(waiter.call)) this.#reject(waiter, error);
+    }
   }
 
   /** Shortens the waiters' deadlines to the monotonic time `until` at the latest. */
@@ -217,21 +221,6 @@ export class WaiterList<Granted> {
     for (const waiter of this.#waiters) this.#scheduleTimer(this.#getHardDeadline(waiter));
   }
 
-  /** @param since when the call began to wait for this key */
-  createBusyError(call: Caller, since: number, busy = BUSY): LockBusyError | LockTimeoutError {
-    if (call.triesOnce) return new LockBusyError({ ...busy, ...this.#errorContext(undefined) });
-    const { settings, awaitedLease } = call;
-    const now = this.context.clock.mono();
-    return new LockTimeoutError(now - call.since, {
-      ...this.#errorContext(undefined),
-      holderHere: this.describeLocalHolder(since),
-      isOwnContext: settings.reentrant === false && awaitedLease?.storeKey === this.storeKey && awaitedLease.isLive,
-      isOwnObservable: call.waitsForOwnObservable(this.storeKey),
-      isShutdown: this.context.maxWaitMs < settings.waitMs && now < call.deadline,
-      held: call.getHeldKeys().filter((key) => key !== this.storeKey),
-    });
-  }
-
   /** Publishes the `refused` event, unless the call will try again. */
   reportRefusal<E>({ settings, since, trialUntil }: Caller, error: E): E {
     if (trialUntil === undefined) this.context.telemetry.refused(settings.label, error, since);
@@ -244,19 +233,10 @@ export class WaiterList<Granted> {
     return !triesOnce && !mayJoin && deadline < this.context.clock.mono();
   }
 
-  /** Returns the error that prevents a new caller from waiting, if any. */
-  #findRefusal({ isStopped, settings: { signal } }: Caller): Error | undefined {
-    if (isStopped) return new LockShutdownError(this.#errorContext(undefined));
-    const { counts, quota } = this.context;
-    if (this.size >= quota.waitingPerKey)
-      return this.#createQuotaError('callers waiting for this key', quota.waitingPerKey);
-    if (counts.waiting >= quota.waiting) return this.#createQuotaError('callers waiting for locks', quota.waiting);
-    return signal?.aborted ? new LockAbortedError(this.#errorContext(signal.reason)) : undefined;
-  }
-
   #reject(waiter: Waiter<Granted>, error: unknown): void {
     // A telemetry subscriber may have aborted this waiter while handling the rejection of an earlier one.
     if (!waiter.isWaiting) return;
+
     this.#remove(waiter);
     this.reportRefusal(waiter.call, error);
     if (error instanceof LockTimeoutError) this.context.incidents.onTimeout(this.storeKey, waiter.call, error.waitedMs);
@@ -279,6 +259,7 @@ export class WaiterList<Granted> {
     if (at >= this.#timerAt || at === Infinity) return;
     this.#clearTimer();
     this.#timerAt = at;
+
     const { clock } = this.context;
     const onTimer = (now: number): void => this.#onTimer(now);
     // Keep the process alive: a script that only waits for a lock must not exit before the wait ends.
@@ -303,24 +284,19 @@ export class WaiterList<Granted> {
 
   #rejectTimedOut(now: number): void {
     this.#clearTimer();
+
     let hasRejected = false;
     for (const waiter of [...this.#waiters]) {
       const hardDeadline = this.#getHardDeadline(waiter);
-      if (hardDeadline > now) this.#scheduleTimer(hardDeadline);
-      else {
-        const createTimeout = (): Error => this.createBusyError(waiter.call, waiter.since);
+      if (hardDeadline > now) {
+        this.#scheduleTimer(hardDeadline);
+      } else {
+        const createTimeout = (): Error => this.errors.createBusyError(waiter.call, waiter.since);
         this.#reject(waiter, this.requests.explainExpiry(waiter.since, now, createTimeout));
         hasRejected = true;
       }
     }
+
     if (hasRejected) this.onWaiterLeft();
-  }
-
-  #createQuotaError(subject: string, limit: number): LockQuotaError {
-    return new LockQuotaError(subject, limit, this.#errorContext(undefined));
-  }
-
-  #errorContext(cause: unknown): { key: string; backend: string; cause?: unknown } {
-    return { key: this.storeKey, backend: this.context.backend.name, ...(cause === undefined ? {} : { cause }) };
   }
 }
