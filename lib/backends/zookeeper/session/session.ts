@@ -2,6 +2,7 @@ import { setMaxListeners } from 'node:events';
 import { sleep } from '../../../core/time/retry.js';
 import { systemClock } from '../../../core/time/clock.js';
 import { Connection, type ConnectionSettings, type FoundNode } from '../client/connection.js';
+import { CoalescingRunner } from './coalescing-runner.js';
 import { getHandshakeTimeoutMs } from './handshake-timeout.js';
 import { Heartbeat } from './heartbeat.js';
 import { SessionDeadline } from './session-deadline.js';
@@ -144,6 +145,7 @@ export class Session {
   getConnection(timeoutMs = TIMEOUT_SHARES.zookeeperConnect * this.operationTimeoutMs): Promise<Connection> {
     if (this.hasEnded) return Promise.reject(this.endSignal.reason as Error);
     if (this.#connection) return Promise.resolve(this.#connection);
+
     const waiting = this.#waiters.wait(timeoutMs, () =>
       unreachableError(this.#lastError, this.#handshakeAdvice.values()),
     );
@@ -172,6 +174,7 @@ export class Session {
       this.#end(sessionClosedError());
       return this.#identity === undefined;
     }
+
     const confirmed = connection.closeSession(timeoutMs).then(
       () => true,
       () => false,
@@ -189,6 +192,7 @@ export class Session {
 
   async #connect(): Promise<void> {
     if (this.#isConnecting) return;
+
     this.#isConnecting = true;
     while (this.#needsConnection()) {
       await sleep(this.#rotation.delayMs, { signal: this.endSignal, keepAlive: true });
@@ -221,11 +225,13 @@ export class Session {
       this.#identity,
     );
     this.#pendingConnection = connection;
+
     const sentAt = systemClock.mono();
     await connection.waitUntilOpen(this.#handshakeTimeoutMs);
     this.#applyHandshake(connection, sentAt);
     await this.#sendHeartbeatOn(connection);
     if (!connection.isOpen) return;
+
     this.#rotation.resetBackoff();
     this.#handshakeAdvice.clear();
     this.#pendingConnection = undefined;
@@ -251,6 +257,7 @@ export class Session {
     this.#identity ??= connection.identity;
     this.#validity.recordHandshake(sentAt, connection.sessionMs);
     this.#checkAndHeartbeat();
+
     if (this.sessionMs === previousMs) return;
     const change = `${String(this.sessionMs)} ms instead of ${String(previousMs)} ms`;
     this.#settings.onWarning(
@@ -269,11 +276,13 @@ export class Session {
   readonly #checkAndHeartbeat = (): void => {
     clearTimeout(this.#timer);
     if (this.endSignal.aborted) return;
+
     const remainingMs = this.deadline - systemClock.mono();
     if (remainingMs <= 0) {
       this.#end(sessionExpiredError(this.#lastError));
       return;
     }
+
     if (this.#connection) this.sendHeartbeat().catch(() => undefined);
     const delayMs = Math.min(this.sessionMs / HEARTBEATS_PER_TIMEOUT + TIMER_MARGIN_MS, remainingMs);
     this.#timer = setTimeout(this.#checkAndHeartbeat, delayMs).unref();
@@ -286,6 +295,7 @@ export class Session {
       this.#end(sessionExpiredError(reason));
       return;
     }
+
     if (this.#connection !== connection) return;
     this.#connection = undefined;
     for (const listener of [...this.listeners]) listener.onConnectionLoss(reason);
@@ -307,6 +317,7 @@ export class Session {
 
   #end(reason: Error): void {
     if (this.endSignal.aborted) return;
+
     clearTimeout(this.#timer);
     this.runInBackendContext(() => {
       this.#endController.abort(reason);
@@ -314,27 +325,10 @@ export class Session {
       for (const connection of [this.#connection, this.#pendingConnection]) connection?.end(endError);
       this.#connection = undefined;
       this.#waiters.reject(reason);
+
       const listeners = [...this.listeners];
       this.listeners.clear();
       for (const listener of listeners) listener.onSessionEnd();
     });
-  }
-}
-
-/** Runs a task on demand, never concurrently. All calls that arrive during one run share the next run. */
-export class CoalescingRunner {
-  #current: Promise<unknown> = Promise.resolve();
-  #next: Promise<void> | undefined;
-
-  constructor(private readonly run: () => Promise<void>) {}
-
-  /** @returns the result of a run that starts after this call */
-  start(): Promise<void> {
-    return (this.#next ??= this.#current.then(() => {
-      this.#next = undefined;
-      const run = this.run();
-      this.#current = run.catch(() => undefined);
-      return run;
-    }));
   }
 }

@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import { CoalescingRunner } from '../../../../lib/backends/zookeeper/session/session.js';
+import { CoalescingRunner } from '../../../../lib/backends/zookeeper/session/coalescing-runner.js';
 import { ConnectionWaiters } from '../../../../lib/backends/zookeeper/session/connection-waiters.js';
 
 describe('CoalescingRunner', () => {
