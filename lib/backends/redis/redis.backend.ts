@@ -11,7 +11,8 @@ import { type AcquireArgs, LockOperations } from './protocol/lock.operations.js'
 import { addProxyAdvice, createRepeatedCloseError, isInfoRefusal } from './protocol/proxy-advice.js';
 import { ShardProbe } from './protocol/shard-probe.js';
 import { StartupChecker } from './protocol/startup-checker.js';
-import { type CheckRun, runStartupChecks } from './protocol/startup-checks.js';
+import type { CheckRun } from './protocol/check-run.js';
+import { runStartupChecks } from './protocol/startup-checks.js';
 import type { ClientSource } from './client/client.source.js';
 import { RedisConnections } from './connections/redis.connections.js';
 import { toBackendError } from './client/redis.errors.js';

@@ -57,8 +57,8 @@ describe('the Lua script', () => {
       'lib/backends/redis/client/replicated.client.ts:.evalsha(...args',
       'lib/backends/redis/protocol/run-script.ts:.eval(SOURCE',
       'lib/backends/redis/protocol/run-script.ts:.evalsha(SHA',
+      'lib/backends/redis/protocol/server-checks.ts:.eval(INFO_SOURCE',
       'lib/backends/redis/protocol/shard-probe.ts:.eval(PROBE_SOURCE',
-      'lib/backends/redis/protocol/startup-checks.ts:.eval(INFO_SOURCE',
     ]);
   });
 });

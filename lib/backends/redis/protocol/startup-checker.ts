@@ -6,7 +6,7 @@ import { ignoreErrors } from '../../../core/util/ignore-errors.js';
 import type { WarningId } from '../../../core/warnings/warning-catalogue.js';
 import type { RedisClient } from '../client/redis.client.js';
 import { toBackendError } from '../client/redis.errors.js';
-import type { CheckRun } from './startup-checks.js';
+import type { CheckRun } from './check-run.js';
 
 /** A connected server can still be unavailable, for example while it is full. No event tells when that ends. */
 const RETRY_MS = { first: 100, longest: 30_000 };

@@ -6,7 +6,8 @@ import { type AcquireReply, LockOperations } from '../protocol/lock.operations.j
 import { addProxyAdvice, isInfoRefusal } from '../protocol/proxy-advice.js';
 import { ShardProbe } from '../protocol/shard-probe.js';
 import { StartupChecker } from '../protocol/startup-checker.js';
-import { type CheckRun, runStartupChecks } from '../protocol/startup-checks.js';
+import type { CheckRun } from '../protocol/check-run.js';
+import { runStartupChecks } from '../protocol/startup-checks.js';
 import type { RedisClient } from '../client/redis.client.js';
 import type { ClientSource } from '../client/client.source.js';
 import { RedisConnections } from '../connections/redis.connections.js';

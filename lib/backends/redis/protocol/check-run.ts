@@ -1,0 +1,43 @@
+/* What the startup checks share: their options, their probe key and their error. */
+
+import { LockBackendError } from '../../../core/contract/errors.js';
+import { toStoreKey } from '../../../core/contract/key.js';
+import { ignoreErrors } from '../../../core/util/ignore-errors.js';
+import type { KeyNames } from './key-names.js';
+import type { LockOperations } from './lock.operations.js';
+import type { ShardProbe } from './shard-probe.js';
+import type { RedisClient } from '../client/redis.client.js';
+import type { OnWarning } from '../../../core/backend/backend-warnings.js';
+
+/** The key that the startup checks lock. It is reserved for this purpose. */
+export const PROBE_KEY = 'nestjs-locked:check-up';
+
+/** What differs between the runs of the checks on one connection. */
+export interface CheckRun {
+  /** The Locker's default namespace, or an empty string. */
+  readonly namespace: string;
+  /** Whether the checks run in the background of an application that has already started. */
+  readonly isLate: boolean;
+  /** Throws if the backend has been closed, and no further request may be sent. */
+  readonly assertOpen: () => void;
+  readonly onWarning: OnWarning;
+}
+
+export interface StartupCheckOptions extends CheckRun {
+  readonly client: RedisClient;
+  readonly operations: LockOperations;
+  readonly shardProbe: ShardProbe;
+  readonly getKeyNames: (key: string) => KeyNames;
+  /** Whether a server that may evict locks causes an error instead of a warning. */
+  readonly strict: boolean;
+}
+
+/** Names a probe's keys after a lock in `namespace`, to which the user may be restricted. */
+export function findProbeNames({ getKeyNames }: StartupCheckOptions, namespace: string): KeyNames | undefined {
+  // `keyOf` may refuse keys that it does not know. If it refuses the test lock too, that check reports the error.
+  return ignoreErrors(() => getKeyNames(toStoreKey(namespace, PROBE_KEY)));
+}
+
+export function createStartupError(message: string): LockBackendError {
+  return new LockBackendError(message, { backend: 'redis', outcome: 'not-applied' });
+}
