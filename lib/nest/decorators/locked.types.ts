@@ -17,34 +17,38 @@ import type { Fallback, OnUnavailable, Taken } from '../../core/contract/options
 export type KeySource = string | readonly string[] | ((...args: never[]) => string | readonly string[]);
 
 /**
- * The type of the `onBusy` option: `'throw'` or `'skip'` (`S`), or a function that receives the error and the method's
- * arguments (`A`) and returns a fallback result (`V`).
+ * The type of the `onBusy` option: `'throw'` or `'skip'` (`BusyMode`), or a function that receives the error and the
+ * method's arguments (`BusyArgs`) and returns a fallback result (`BusyResult`).
  */
-export type BusyAnswer<S extends 'throw' | 'skip', A extends unknown[], V> = S | ((busy: Taken, ...args: A) => V);
+export type BusyAnswer<BusyMode extends 'throw' | 'skip', BusyArgs extends unknown[], BusyResult> =
+  | BusyMode
+  | ((busy: Taken, ...args: BusyArgs) => BusyResult);
 
 /**
  * The decorator that `Locked()` returns. It only compiles on a method that returns a Promise or an Observable and whose
- * signature matches the key function, `onBusy` and `permits`. `K` is the type of the key, and `P` lists the parameters
- * of a `permits` function. For `S`, `A` and `V`, see {@link BusyAnswer}. `U` is the type of `onUnavailable`,
- * and `N` that of `batch`, which is `number` unless it is a literal.
+ * signature matches the key function, `onBusy` and `permits`.
+ *
+ * `Key` is the type of the key, and `PermitsArgs` lists the parameters of a `permits` function. For `BusyMode`,
+ * `BusyArgs` and `BusyResult`, see {@link BusyAnswer}. `Unavailable` is the type of `onUnavailable`, and `BatchSize` that
+ * of `batch`, which is `number` unless it is a literal.
  */
 export type LockedDecorator<
-  K extends KeySource,
-  S extends 'throw' | 'skip',
-  A extends unknown[],
-  V,
-  P extends unknown[] = [],
-  U = OnUnavailable,
-  N = number,
-> = <T>(
+  Key extends KeySource,
+  BusyMode extends 'throw' | 'skip',
+  BusyArgs extends unknown[],
+  BusyResult,
+  PermitsArgs extends unknown[] = [],
+  Unavailable = OnUnavailable,
+  BatchSize = number,
+> = <Method>(
   target: object,
   property: string | symbol,
-  descriptor: TypedPropertyDescriptor<T>,
-) => Verdict<T, K, S, A, V, P, U, N>;
+  descriptor: TypedPropertyDescriptor<Method>,
+) => Verdict<Method, Key, BusyMode, BusyArgs, BusyResult, PermitsArgs, Unavailable, BatchSize>;
 
 /**
- * The default for `V` when `onBusy` is not a function. `never` cannot be used, because it is the type of a function
- * that always throws.
+ * The default for `BusyResult` when `onBusy` is not a function. `never` cannot be used, because it is the type of a
+ * function that always throws.
  */
 export interface NoAnswer {
   readonly none: unique symbol;
@@ -60,37 +64,37 @@ export interface Wrong<Message extends string> {
 }
 
 /**
- * The result of type-checking `@Locked` against the method type `T`: `undefined` if they match, otherwise a
+ * The result of type-checking `@Locked` against the type `Method`: `undefined` if they match, otherwise a
  * {@link Wrong}.
  */
 export type Verdict<
-  T,
-  K,
-  S,
-  A extends unknown[],
-  V,
-  P extends unknown[] = [],
-  U = OnUnavailable,
-  N = number,
-> = T extends AsyncMethod
-  ? Fits<KeyArguments<K>, T> extends false
+  Method,
+  Key,
+  BusyMode,
+  BusyArgs extends unknown[],
+  BusyResult,
+  PermitsArgs extends unknown[] = [],
+  Unavailable = OnUnavailable,
+  BatchSize = number,
+> = Method extends AsyncMethod
+  ? Fits<KeyArguments<Key>, Method> extends false
     ? Wrong<'The key function does not match the parameters of the method.'>
-    : Fits<A, T> extends false
+    : Fits<BusyArgs, Method> extends false
       ? Wrong<'onBusy does not match the parameters of the method.'>
-      : Fits<P, T> extends false
+      : Fits<PermitsArgs, Method> extends false
         ? Wrong<'The permits function does not match the parameters of the method.'>
-        : [Instead<S, V>] extends [ResultOf<T>]
-          ? number extends N
-            ? UnavailableVerdict<T, U>
-            : BatchVerdict<T, U>
+        : [Instead<BusyMode, BusyResult>] extends [ResultOf<Method>]
+          ? number extends BatchSize
+            ? UnavailableVerdict<Method, Unavailable>
+            : BatchVerdict<Method, Unavailable>
           : Wrong<"The result of onBusy (undefined for 'skip') does not match the return type of the method.">
   : Wrong<'@Locked needs a method that returns a Promise or an Observable.'>;
 
-type BatchVerdict<T, U> = T extends (...args: infer Given) => unknown
+type BatchVerdict<Method, Unavailable> = Method extends (...args: infer Given) => unknown
   ? Given extends [...infer Shared, readonly unknown[]]
     ? Shared extends Comparable[]
-      ? [NonNullable<ResultOf<T>>] extends [readonly unknown[]]
-        ? UnavailableVerdict<T, U>
+      ? [NonNullable<ResultOf<Method>>] extends [readonly unknown[]]
+        ? UnavailableVerdict<Method, Unavailable>
         : Wrong<'With batch, the method must return an array with one result per item.'>
       : Wrong<'With batch, the parameters before the list must be primitive values, Longs, ObjectIds or UUIDs.'>
     : Wrong<'With batch, the last parameter must be an array of items.'>
@@ -106,27 +110,31 @@ type Comparable =
   | { readonly _bsontype: string }
   | { getHighBits(): number };
 
-/** `U` is the whole type `OnUnavailable` if the option is absent. */
-type UnavailableVerdict<T, U> = OnUnavailable extends U
+/** `Unavailable` is the whole type `OnUnavailable` if the option is absent. */
+type UnavailableVerdict<Method, Unavailable> = OnUnavailable extends Unavailable
   ? undefined
-  : Fits<[U] extends [(error: never, ...args: infer A) => unknown] ? A : [], T> extends false
+  : Fits<[Unavailable] extends [(error: never, ...args: infer Args) => unknown] ? Args : [], Method> extends false
     ? Wrong<'onUnavailable does not match the parameters of the method.'>
-    : [Fallback<U>] extends [ResultOf<T>]
+    : [Fallback<Unavailable>] extends [ResultOf<Method>]
       ? undefined
       : Wrong<"The result of onUnavailable (undefined for 'skip') does not match the return type of the method.">;
 
-/** The result that the caller receives when the lock is busy. If `onBusy` is a function, `S` is ignored. */
-type Instead<S, V> = [NoAnswer] extends [V] ? (S extends 'skip' ? undefined : never) : Awaited<V>;
+/** The result that the caller receives when the lock is busy. If `onBusy` is a function, `BusyMode` is ignored. */
+type Instead<BusyMode, BusyResult> = [NoAnswer] extends [BusyResult]
+  ? BusyMode extends 'skip'
+    ? undefined
+    : never
+  : Awaited<BusyResult>;
 
 type AsyncMethod = (...args: never[]) => PromiseLike<unknown> | Observable<unknown>;
 
-type KeyArguments<K> = K extends (...args: infer A) => unknown ? A : [];
+type KeyArguments<Key> = Key extends (...args: infer Args) => unknown ? Args : [];
 
 /**
- * Whether the parameters of the method `T` match `Needed`. The method may have additional parameters. It may also have
+ * Whether the parameters of `Method` match `Needed`. The method may have additional parameters. It may also have
  * optional ones, whose values are checked at call time.
  */
-type Fits<Needed extends unknown[], T> = T extends (...args: infer Given) => unknown
+type Fits<Needed extends unknown[], Method> = Method extends (...args: infer Given) => unknown
   ? Required<Given> extends [...Needed, ...unknown[]]
     ? true
     : false
@@ -135,8 +143,8 @@ type Fits<Needed extends unknown[], T> = T extends (...args: infer Given) => unk
 /**
  * The value that the method produces. An Observable may complete without a value, so its result includes `undefined`.
  */
-type ResultOf<T> = T extends (...args: never[]) => Observable<infer R>
-  ? R | undefined
-  : T extends (...args: never[]) => infer R
-    ? Awaited<R>
+type ResultOf<Method> = Method extends (...args: never[]) => Observable<infer Result>
+  ? Result | undefined
+  : Method extends (...args: never[]) => infer Result
+    ? Awaited<Result>
     : never;
