@@ -85,6 +85,28 @@ describe('renewal', () => {
     }
   });
 
+  test.each([0, 100, 200, 500, 950, 1_500])(
+    'outlasts an outage of 3 s in which each attempt fails after %i ms',
+    async (failureMs) => {
+      const failsSlowly: Fault = async (_, clock) => {
+        await new Promise<void>((resolve) => clock.setTimer(resolve, failureMs));
+        throw new Error('connection lost');
+      };
+      // The first renewal is jittered, so run several rounds.
+      for (let round = 0; round < 20; round++) {
+        fixture = new Fixture();
+        const lease = await fixture.locker.acquire('k');
+        fixture.backend.always.renew = failsSlowly;
+        while (getRenewalTimes().length === 0) await fixture.clock.advance(40);
+        await fixture.clock.advance(3_000);
+
+        fixture.backend.always.renew = delayReply(500);
+        await fixture.clock.advance(LEASE.ms);
+        expect(lease.state).toBe('held');
+      }
+    },
+  );
+
   test('a renewal that rejects or throws causes no warning or unhandled rejection', async () => {
     const warnings = listenForWarnings();
     fixture.backend.next.renew = [
