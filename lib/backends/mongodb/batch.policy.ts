@@ -17,6 +17,7 @@ export class BatchPolicy {
   readonly #contended = new ExpiringMap<true>();
   readonly #suspects = new ExpiringMap<true>();
   readonly #missed = new ExpiringMap<true>();
+  readonly #renewing = new ExpiringMap<true>();
   #misses = { count: 0, until: -Infinity };
   #refusedUntil = -Infinity;
   #conflictsUntil = -Infinity;
@@ -29,7 +30,21 @@ export class BatchPolicy {
   allows(id: string): boolean {
     // If another write follows a batch, a lock record still shows whether the swap was applied, but a mark does not.
     if (!isLock(id)) return false;
-    return !this.#contended.has(id) && !this.#suspects.has(id) && systemClock.mono() >= this.#refusedUntil;
+    if (this.#contended.has(id) || this.#suspects.has(id) || this.#renewing.has(id)) return false;
+    return systemClock.mono() >= this.#refusedUntil;
+  }
+
+  /**
+   * A short lease is retried before the server ends a blocked batch, and must not share a second one with the blocked
+   * record. Silence beyond that time limit is an outage, in which the retries need batches.
+   */
+  noteRenewalsSent(ids: readonly string[], timeLimitMs: number): void {
+    const until = systemClock.mono() + timeLimitMs;
+    for (const id of ids) this.#renewing.set(id, true, until);
+  }
+
+  noteRenewalsEnded(ids: readonly string[]): void {
+    for (const id of ids) this.#renewing.take(id);
   }
 
   /** One conflict costs a whole batch a second round trip, so a record that another process uses stays out. */

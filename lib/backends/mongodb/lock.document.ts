@@ -1,5 +1,6 @@
 import type { Document } from 'mongodb';
 import type { StoredRecord, SwapRequest } from '../compare-and-swap/adapter.js';
+import type { HintedSwapRequest } from '../compare-and-swap/batch.hints.js';
 
 /** A document of the lock collection. Reading a missing record leaves a placeholder without `version`. */
 export interface LockDocument {
@@ -15,7 +16,7 @@ export interface LockDocument {
 }
 
 /** A swap, or a read. */
-export type Update = SwapRequest | { readonly id: string };
+export type Update = HintedSwapRequest | { readonly id: string };
 
 const STORED_VERSION = { $ifNull: ['$version', null] };
 
@@ -28,7 +29,7 @@ export const READ_STAGE = {
   },
 };
 
-export function isSwap(update: Update): update is SwapRequest {
+export function isSwap(update: Update): update is HintedSwapRequest {
   return 'version' in update;
 }
 

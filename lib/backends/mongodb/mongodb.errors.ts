@@ -69,10 +69,15 @@ export function toBackendError(error: unknown, collection: string): LockBackendE
   return new LockBackendError(message, { ...context, outcome: 'unknown', transient: true });
 }
 
-/** Whether the server ended the command at its `maxTimeMS`. A client with `timeoutMS` wraps that error. */
+/** Whether the command was ended at its `maxTimeMS`, or by a client with `timeoutMS`. */
 export function isTimeLimitExceeded(error: unknown): boolean {
-  const { cause } = Object(error) as Error;
-  return [error, cause].some((each) => (Object(each) as DriverError).code === MAX_TIME_MS_EXPIRED);
+  const { name, code } = Object(error) as DriverError;
+  return code === MAX_TIME_MS_EXPIRED || name === 'MongoOperationTimeoutError';
+}
+
+/** Whether the server lacks a command, a stage or an operator. */
+export function isUnsupported({ code }: DriverError): boolean {
+  return UNSUPPORTED_CODES.has(code as number);
 }
 
 function rejectsWrites({ message, code }: Error & DriverError): boolean {
@@ -84,7 +89,7 @@ function describeSetupProblem({ name, message, code }: Error & DriverError, coll
     return 'MongoDB rejected the credentials. Check the user name, the password and `authSource`.';
   if (code === UNAUTHORIZED || (code === ATLAS_ERROR && message.includes('not allowed to do action')))
     return `The MongoDB user lacks privileges on the collection '${collection}', or no credentials were given. Grant the actions find, insert and update, or the role readWrite.`;
-  if (UNSUPPORTED_CODES.has(code as number) || name === 'MongoCompatibilityError' || message.includes('wire version'))
+  if (isUnsupported({ code }) || name === 'MongoCompatibilityError' || message.includes('wire version'))
     return UNSUPPORTED_SERVER;
   if (CLOSED_CLIENT_ERRORS.has(name))
     return 'The MongoDB client has been closed. Close it only after the locks have been released.';

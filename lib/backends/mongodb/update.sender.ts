@@ -6,7 +6,7 @@ import { BatchPolicy } from './batch.policy.js';
 import { updateMany, type UpdateResult } from './bulk.update.js';
 import { CommandBatcher } from './command.batcher.js';
 import { DurableWriter } from './durable.writer.js';
-import { type LockDocument, READ_STAGE, toRecord, toSwapStages, type Update } from './lock.document.js';
+import { isSwap, type LockDocument, READ_STAGE, toRecord, toSwapStages, type Update } from './lock.document.js';
 import { BACKEND_NAME, isTimeLimitExceeded, toBackendError } from './mongodb.errors.js';
 import type { LockCollection } from './mongodb.source.js';
 
@@ -86,8 +86,12 @@ export class UpdateSender {
   async #sendMany(batch: readonly Update[]): Promise<UpdateResult[]> {
     this.#assertOpen();
     const results = await this.run(async (collection, timeoutMs) => {
+      const timeLimitMs = Math.ceil(TIMEOUT_SHARES.mongodbBatch * timeoutMs);
+      const renewalIds = batch.filter((update) => isSwap(update) && update.isRenewal).map(({ id }) => id);
+      this.#policy.noteRenewalsSent(renewalIds, timeLimitMs);
+
       try {
-        return await updateMany(this.#writer, collection, batch, Math.ceil(TIMEOUT_SHARES.mongodbBatch * timeoutMs));
+        return await updateMany(this.#writer, collection, batch, timeLimitMs);
       } catch (cause) {
         const error = toBackendError(cause, collection.collectionName);
         // An outage says nothing about the records, and the renewals need batches to catch up after it.
@@ -95,6 +99,8 @@ export class UpdateSender {
         if (!error.transient) this.#policy.noteRefusal();
         // Some statements may have run. Single requests find that out, and report an error that persists.
         return batch.map((): UpdateResult => 'unknown');
+      } finally {
+        this.#policy.noteRenewalsEnded(renewalIds);
       }
     });
 

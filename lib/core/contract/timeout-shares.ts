@@ -35,6 +35,8 @@ export const TIMEOUT_SHARES = {
 
   /** The server ends a batch, so that a blocked document does not look like an outage. */
   mongodbBatch: 0.75,
+  /** The adapter reports a missing reply before the backend does, so that a read can still find the outcome. */
+  mongodbReply: 0.98,
   /** The driver reports why no server is usable, for example that it is too old, only after this time. */
   mongodbServerSelection: 0.75,
   /** The driver's other timeouts, which clean up after a request has timed out. Until then, a late renewal counts. */

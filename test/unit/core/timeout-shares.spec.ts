@@ -17,6 +17,8 @@ describe('the shares of operationTimeout', () => {
     ['a silent attempt is sent again before the core gives up', SHARES.compareAndSwapResend, CORE],
     ['a queue entry can outlast a refresh that times out', CORE, SHARES.compareAndSwapWaiterTtl],
     ['MongoDB reports that no server is usable before the core gives up', SHARES.mongodbServerSelection, CORE],
+    ['MongoDB ends a blocked batch before its reply counts as missing', SHARES.mongodbBatch, SHARES.mongodbReply],
+    ['MongoDB reports a missing reply before the core does', SHARES.mongodbReply, CORE],
     ["MongoDB's driver keeps a connection for as long as a request may wait", CORE, SHARES.mongodbDriver],
     ["MongoDB's startup checks outlast one connection attempt", SHARES.mongodbDriver, SHARES.mongodbPrepare],
     ['an attempt that used up the timeout is not repeated after a late grant', SHARES.lateGrantRetry, CORE],

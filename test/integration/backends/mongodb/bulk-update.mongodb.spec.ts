@@ -125,6 +125,17 @@ function describeBatches(fixture: ReturnType<typeof useBatchServer>, writeConcer
       expect(await countBatches(() => times(140, grant))).toBe(1);
     });
 
+    it('retries renewals alone while their batch may be waiting for a blocked document', async () => {
+      const renewals = [await store(), await store()].map((stored) => ({ ...successorOf(stored), isRenewal: true }));
+      interceptBatch(async (send) => {
+        await watched.swapUnderLoad(renewals);
+        return await send();
+      });
+      await watched.swapUnderLoad(renewals);
+      await watched.swapUnderLoad(renewals.map(successorOf));
+      expect(watched.takeCommands()).toEqual(['findAndModify', 'findAndModify', 'update', 'update']);
+    });
+
     it('does not send an open batch after close()', async () => {
       await watched.underLoad(() => [
         ...times(2, () => expect(watched.adapter.swap(creation())).rejects.toThrow(LockShutdownError)),
@@ -271,6 +282,28 @@ function describeBatches(fixture: ReturnType<typeof useBatchServer>, writeConcer
       }
     });
 
+    it('stops batching if the server lacks an operator (the reply is imitated)', async () => {
+      interceptBatch(async (send) => ({ ...(await send()), writeErrors: [{ index: 0, code: 168 }] }));
+      for (let round = 0; round < 2; round++) await watched.swapUnderLoad([creation(), creation()]);
+      expect(watched.takeCommands()).toEqual(['update', 'findAndModify', 'findAndModify']);
+    });
+
+    it('confirms releases with a read if the reply to their batch is lost', async () => {
+      const backend = fixture.closeLater(compareAndSwapBackend(watched.adapter));
+      backend.setOperationTimeout?.(3_000);
+      const holds = await Promise.all(times(3, () => expectGrant(backend, { key: randomUUID(), leaseMs: 60_000 })));
+      let deliverReply!: () => void;
+      interceptBatch(async (send) => {
+        const reply = await send();
+        await new Promise<void>((resolve) => (deliverReply = resolve));
+        return reply;
+      });
+
+      const results = await watched.underLoad(() => holds.map((hold) => hold.release({ used: 1 })));
+      deliverReply();
+      expect(results).toEqual([true, true, true]);
+    });
+
     it('keeps sending batches after a transient error (imitated by a fail point)', async () => {
       const requests = [creation(), creation()];
       await failCommand({ times: 1 }, { failCommands: ['update'], errorCode: 89 });
@@ -321,11 +354,11 @@ function describeBatches(fixture: ReturnType<typeof useBatchServer>, writeConcer
       let options: unknown;
       interceptBatch((_, given) => {
         options = given;
-        return Promise.reject(new Error('Server reported a timeout error', { cause: { code: 50 } }));
+        return Promise.reject(Object.assign(new Error('Timed out'), { name: 'MongoOperationTimeoutError' }));
       });
       const requests = [creation(), creation()];
       for (let round = 0; round < 2; round++) await watched.swapUnderLoad(requests);
-      expect(options).toMatchObject({ timeoutMS: 0 });
+      expect(options).toMatchObject({ timeoutMS: 15_000 });
       expect(watched.takeCommands().filter((name) => name === 'findAndModify')).toHaveLength(2);
     });
 

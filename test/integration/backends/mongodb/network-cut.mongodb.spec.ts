@@ -1,5 +1,7 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { mongodb } from '../../../../lib/backends/mongodb/index.js';
-import { LockBackendError, Locker } from '../../../../lib/core/index.js';
+import { OPERATION_TIMEOUT_MS } from '../../../../lib/core/contract/deadline.js';
+import { Locker } from '../../../../lib/core/index.js';
 import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
 import { MongodbReplicaSet } from '../../../support/servers/mongodb-replica-set.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
@@ -36,8 +38,8 @@ it('extends a lease with a renewal whose reply a network cut has delayed beyond 
       return chunk;
     });
   });
-  // The ping has the same timeout as the renewal, and starts after it.
-  await expect(locker.ping()).rejects.toThrow(LockBackendError);
+  // Timers fire in order, so the renewal has timed out afterwards.
+  await sleep(OPERATION_TIMEOUT_MS + 100);
   cut.remove();
 
   const hasChanged = () => Promise.resolve(lease.signal.aborted || getEnd() > firstEnd + 1_000);
@@ -45,4 +47,17 @@ it('extends a lease with a renewal whose reply a network cut has delayed beyond 
   expect(lease.state).toBe('suspect');
   await proxy.heal();
   await lease.release();
+}, 60_000);
+
+it('confirms a release with a read if only its reply is lost', async () => {
+  const lease = await locker.acquire('invoice');
+  let droppedReplies = 0;
+  proxy.filter((direction, chunk) => {
+    if (direction === 'toServer' || !chunk.includes('invoice') || droppedReplies > 0) return chunk;
+    droppedReplies++;
+    return undefined;
+  });
+
+  expect(await lease.release()).toBe(true);
+  expect(droppedReplies).toBe(1);
 }, 60_000);

@@ -1,8 +1,9 @@
 /* These tests run a Locker with the default options on an IMITATION of a store, in virtual time. */
 import { compareAndSwapBackend, type SwapResult } from '../../../../lib/backends/compare-and-swap/index.js';
 import { Locker } from '../../../../lib/core/index.js';
+import { watchLateRenewals } from '../../../../lib/core/lease/late-renewal.js';
 import { ImitationStore } from '../../../support/imitation-store.js';
-import { advance, KEY, settle, useVirtualTime } from './fixtures.js';
+import { advance, expectGrant, KEY, settle, useVirtualTime } from './fixtures.js';
 
 /** A lease of 10 s, without the allowance for drift and the margin. */
 const SAFE_MS = 8_900;
@@ -61,4 +62,16 @@ describe('the reply to a renewal that has timed out', () => {
     await advance(1);
     expect([lease.state, lease.remainingMs]).toEqual(['lost', 0]);
   });
+});
+
+it('can watch a hold that the application has wrapped in a Proxy', async () => {
+  const store = new ImitationStore();
+  const backend = compareAndSwapBackend({
+    name: 'imitation',
+    read: (id) => Promise.resolve(store.read(id)),
+    swap: (request) => Promise.resolve(store.swap(request)),
+  });
+  const hold = new Proxy(await settle(expectGrant(backend, { key: KEY })), {});
+
+  expect(() => watchLateRenewals(hold, () => undefined)).not.toThrow();
 });
