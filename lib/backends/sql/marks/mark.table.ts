@@ -22,6 +22,7 @@ export interface MarkTableDriver {
     statement: Statement,
     params: Params<string>,
     priority: Priority,
+    hasWaited: boolean,
   ) => Awaitable<Columns<string> | undefined>;
 }
 
@@ -42,8 +43,9 @@ export class MarkTable {
     private readonly driver: MarkTableDriver,
   ) {}
 
-  async read(key: string): Promise<ReadMark> {
-    const row = await this.#run(this.sql.read, { key }, getPriority(key));
+  /** For `hasWaited`, see `ConnectionScheduler.run`. */
+  async read(key: string, hasWaited = false): Promise<ReadMark> {
+    const row = await this.#run(this.sql.read, { key }, getPriority(key), hasWaited);
     return { text: typeof row?.mark === 'string' ? row.mark : undefined, now: Number(row?.now) };
   }
 
@@ -57,7 +59,7 @@ export class MarkTable {
     const params = { key, text, keepMs: Math.ceil(keepMs) };
     if (expected === undefined) await this.#run(this.sql.create, params, getPriority(key));
     else await this.#run(this.sql.replace, { ...params, expected }, getPriority(key));
-    return (await this.read(key)).text === text;
+    return (await this.read(key, true)).text === text;
   }
 
   /**
@@ -88,9 +90,10 @@ export class MarkTable {
     statement: Statement<P, C>,
     params: Params<NoInfer<P>>,
     priority: Priority = 'holder',
+    hasWaited = false,
   ): Promise<Columns<C> | undefined> {
     await this.ready();
-    return await this.driver.run(statement, params, priority);
+    return await this.driver.run(statement, params, priority, hasWaited);
   }
 
   async #prepare(): Promise<void> {

@@ -92,8 +92,8 @@ export class PostgresDialect implements Dialect {
     return new MarkTable(markStatements(table, postgresMarkDialect), {
       prepare: () => this.#prepareTable(pool, table, 'mark', buildMarkTableDdl(table, postgresMarkDialect)),
       isMissing: (error) => diagnosePostgres(error).kind === 'unprepared',
-      run: async (statement, params, priority) =>
-        (await scheduler.run(priority, () => prepared.run(statement, params))).rows[0],
+      run: async (statement, params, priority, hasWaited) =>
+        (await scheduler.run(priority, () => prepared.run(statement, params), hasWaited)).rows[0],
     });
   }
 

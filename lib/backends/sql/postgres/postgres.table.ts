@@ -152,12 +152,12 @@ export class PostgresTable implements LockTable {
       ...{ isAsyncCommit: !next.isDurable, shouldNotify: next.shouldNotify },
       ...{ channel: this.wakeChannel.channel, hash: keyHash(key) },
     };
-    return (await this.#run(priority, this.sql.swapHolders, params)).rowCount === 1;
+    return (await this.#run(priority, this.sql.swapHolders, params, true)).rowCount === 1;
   }
 
   async waitShared(key: string, { owner }: HolderColumns, ttlMs: number): Promise<boolean> {
     return (
-      (await this.#run('acquirer', this.sql.waitShared, { key, expectedOwner: owner, ttlMs: Math.ceil(ttlMs) }))
+      (await this.#run('acquirer', this.sql.waitShared, { key, expectedOwner: owner, ttlMs: Math.ceil(ttlMs) }, true))
         .rowCount === 1
     );
   }
