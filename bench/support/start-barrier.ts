@@ -10,7 +10,7 @@ export class StartBarrier {
   readonly startAt: Promise<number>;
   readonly #failure = new AbortController();
   /** Aborts when one of the processes has failed. */
-  readonly failed = this.#failure.signal;
+  readonly failed: AbortSignal = this.#failure.signal;
   #resolve: ((startAt: number) => void) | undefined;
 
   constructor(private pending: number) {

@@ -1,4 +1,5 @@
 import { systemClock } from '../../../core/time/clock.js';
+import { exponentialDelay } from '../../../core/time/retry.js';
 import { diagnoseMysql } from '../../../sql-common/mysql.diagnosis.js';
 import type { BatchValues } from '../pool/batcher.js';
 import { getKnownOutcome } from '../pool/known-outcomes.js';
@@ -9,7 +10,8 @@ import type { MysqlPool } from './mysql.pool.js';
 import type { RenewalBatches } from './mysql.renewals.js';
 import { mysqlBatchStatements } from './mysql.statements.js';
 
-const SUSPENSION_MS = 30_000;
+/** The first suspension is short, because one broken connection also causes it. Each further one is twice as long. */
+const SUSPENSION = { firstMs: 3_000, maxMs: 30_000 };
 
 type RenewedKeys = ReadonlyMap<string, { readonly sent: SentAt }>;
 
@@ -31,7 +33,8 @@ interface WriteResult {
 export class MysqlRenewalBatches implements RenewalBatches {
   readonly renewalStatements: RenewalBatches['renewalStatements'];
   #hasRenewed = false;
-  #failedAt = -Infinity;
+  #suspensions = 0;
+  #suspendedUntil = -Infinity;
 
   /** @param table the quoted name of the lock table */
   constructor(
@@ -47,7 +50,7 @@ export class MysqlRenewalBatches implements RenewalBatches {
   }
 
   get isSuspended(): boolean {
-    return !this.#hasRenewed && systemClock.mono() < this.#failedAt + SUSPENSION_MS;
+    return !this.#hasRenewed && systemClock.mono() < this.#suspendedUntil;
   }
 
   async #renew(statement: Statement<'rows'>, batch: readonly BatchValues[]): Promise<RenewedKeys> {
@@ -59,9 +62,14 @@ export class MysqlRenewalBatches implements RenewalBatches {
       return new Map(keys.map((key) => [key, { sent }]));
     } catch (error) {
       const wasSent = getKnownOutcome(error) !== 'not-applied';
-      if (wasSent) this.#failedAt = systemClock.mono();
+      if (wasSent && !this.isSuspended) this.#suspend();
       throw error;
     }
+  }
+
+  #suspend(): void {
+    const lengthMs = exponentialDelay(this.#suspensions++, SUSPENSION.firstMs, SUSPENSION.maxMs);
+    this.#suspendedUntil = systemClock.mono() + lengthMs;
   }
 }
 

@@ -58,6 +58,6 @@ it('confirms a release with a read if only its reply is lost', async () => {
     return undefined;
   });
 
-  expect(await lease.release()).toBe(true);
+  expect(await lease.release()).toEqual({ released: true });
   expect(droppedReplies).toBe(1);
 }, 60_000);
