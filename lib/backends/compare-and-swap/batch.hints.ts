@@ -9,6 +9,6 @@ export const SENDS_BATCHES = Symbol('sends batches');
 export interface HintedSwapRequest extends SwapRequest {
   /** Set if the swap neither renews nor ends a hold, so that another process may well have written the record last. */
   readonly isGuess?: boolean;
-  /** Set if the swap renews a hold. Its reply is then useful even after the timeout. */
+  /** Set if the swap only renews holds. Its reply is then useful even after the timeout. */
   readonly isRenewal?: boolean;
 }

@@ -133,9 +133,10 @@ export class LockUpdater {
     const neededUntil = Math.max(now, record.lastToken / 1000, ...entries.map(({ expiry }) => expiry.at));
     const ttlMs = neededUntil - earliestNow + this.settings.idleTtlMs;
     const { yieldsTo, canWait, servesHolder, lateWriteListeners } = state;
+    const isRenewal = lateWriteListeners.length === batch.length;
     return {
       value,
-      write: { text: formatLockRecord(record), ttlMs, yieldsTo, canWait, servesHolder, lateWriteListeners },
+      write: { text: formatLockRecord(record), ttlMs, yieldsTo, canWait, servesHolder, isRenewal, lateWriteListeners },
     };
   }
 }

@@ -12,13 +12,29 @@ const RETRY_AFTER_MS = 60_000;
  */
 const OVERLOAD = { records: 200, withinMs: 10_000 };
 
+/** Limits how many records leave the batches, as {@link OVERLOAD} says. */
+class OverloadBudget {
+  #taken = 0;
+  #resetsAt = -Infinity;
+
+  tryTake(): boolean {
+    const now = systemClock.mono();
+    if (now >= this.#resetsAt) {
+      this.#taken = 0;
+      this.#resetsAt = now + OVERLOAD.withinMs;
+    }
+    return ++this.#taken <= OVERLOAD.records;
+  }
+}
+
 /** Decides which records may share a command, so that one does not delay the others. */
 export class BatchPolicy {
   readonly #contended = new ExpiringMap<true>();
   readonly #suspects = new ExpiringMap<true>();
   readonly #missed = new ExpiringMap<true>();
   readonly #renewing = new ExpiringMap<true>();
-  #misses = { count: 0, until: -Infinity };
+  readonly #misses = new OverloadBudget();
+  readonly #loneRetries = new OverloadBudget();
   #refusedUntil = -Infinity;
   #conflictsUntil = -Infinity;
 
@@ -30,7 +46,8 @@ export class BatchPolicy {
   allows(id: string): boolean {
     // If another write follows a batch, a lock record still shows whether the swap was applied, but a mark does not.
     if (!isLock(id)) return false;
-    if (this.#contended.has(id) || this.#suspects.has(id) || this.#renewing.has(id)) return false;
+    if (this.#contended.has(id) || this.#suspects.has(id)) return false;
+    if (this.#renewing.has(id) && this.#loneRetries.tryTake()) return false;
     return systemClock.mono() >= this.#refusedUntil;
   }
 
@@ -58,9 +75,7 @@ export class BatchPolicy {
   /** A batch had no result for the record. It may be the one that blocked or failed the batch. */
   noteMissingResult(id: string): void {
     const now = systemClock.mono();
-    if (now >= this.#misses.until) this.#misses = { count: 0, until: now + OVERLOAD.withinMs };
-
-    const isOverloaded = ++this.#misses.count > OVERLOAD.records;
+    const isOverloaded = !this.#misses.tryTake();
     if (isOverloaded && !this.#missed.has(id)) this.#missed.set(id, true, now + OVERLOAD.withinMs);
     else this.#suspects.set(id, true, now + RETRY_AFTER_MS);
   }

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { setImmediate } from 'node:timers/promises';
 import { jest } from '@jest/globals';
 import { Collection, type MongoClient, type MongoClientOptions } from 'mongodb';
 import { Mongoose } from 'mongoose';
@@ -134,6 +135,29 @@ function describeBatches(fixture: ReturnType<typeof useBatchServer>, writeConcer
       await watched.swapUnderLoad(renewals);
       await watched.swapUnderLoad(renewals.map(successorOf));
       expect(watched.takeCommands().filter((name) => name === 'findAndModify')).toHaveLength(2);
+    });
+
+    it('retries at most one full batch of renewals alone, because more mean that the server stalls', async () => {
+      const renewals = times(400, () => ({ ...creation(), isRenewal: true }));
+      interceptBatch(async (send) => {
+        // By then, the second batch has been sent too.
+        await setImmediate();
+        await watched.swapUnderLoad(renewals);
+        return await send();
+      });
+      await watched.swapUnderLoad(renewals);
+      expect(watched.takeCommands().filter((name) => name === 'findAndModify')).toHaveLength(200);
+    });
+
+    it('does not treat a swap as a renewal if a release shares it', async () => {
+      const backend = fixture.closeLater(compareAndSwapBackend(watched.adapter));
+      const request = { key: randomUUID(), mode: 'shared', leaseMs: 60_000 } as const;
+      const [kept, ended] = [await expectGrant(backend, request), await expectGrant(backend, request)];
+      const swap = jest.spyOn(watched.adapter, 'swap');
+
+      await Promise.all([kept.renew!(60_000), ended.release({ used: 1 })]);
+      await kept.renew!(60_000);
+      expect(swap.mock.calls.map(([{ isRenewal }]) => isRenewal)).toEqual([false, true]);
     });
 
     it('does not send an open batch after close()', async () => {
