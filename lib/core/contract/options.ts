@@ -151,7 +151,7 @@ export type OnUnavailable<Args extends unknown[] = never[]> =
   | ((error: LockBackendError, ...args: Args) => unknown);
 
 /** The option of `using()` and the decorators for a backend outage. */
-export interface UnavailableOption<U = OnUnavailable<[]>> {
+export interface UnavailableOption<Unavailable = OnUnavailable<[]>> {
   /**
    * What to do if the lock cannot be acquired because the backend is down or does not respond: `'throw'` (default),
    * `'skip'` the work and return `undefined`, or call a function and return its result. The work never runs without its
@@ -167,7 +167,7 @@ export interface UnavailableOption<U = OnUnavailable<[]>> {
    *
    * Anything else counts as busy, including a free key on a backend that is slower than `wait`.
    */
-  readonly onUnavailable?: U | undefined;
+  readonly onUnavailable?: Unavailable | undefined;
 }
 
 /** The result that a value of `onBusy` or `onUnavailable` gives in place of the work's result. */

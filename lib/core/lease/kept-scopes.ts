@@ -53,6 +53,7 @@ export function isHeldBySubscriber(scope: LeaseScope, storeKey: string): boolean
 export function isTaken(scope: LeaseScope, lease: InternalLease): boolean {
   const state = keptScopes.get(scope);
   if (state === 'offered') return lease.mode === 'exclusive' && isHolderTaken(scope, lease);
+  // A late offer is not taken together with the lease that it has joined.
   return state === 'taken';
 }
 

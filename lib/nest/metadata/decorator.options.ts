@@ -11,13 +11,13 @@ import type { CallOptions, Taken, UsingOptions } from '../../core/contract/optio
 export type OnBusy = 'throw' | 'skip' | ((busy: Taken, ...args: never[]) => unknown);
 
 /** Options that `@Locked` and `@UseLock` share. `B` is the type of `onBusy`, and `P` that of a `permits` function. */
-export interface DecoratorOptions<B = OnBusy, P = never>
+export interface DecoratorOptions<Busy = OnBusy, Permits = never>
   extends Omit<CallOptions, 'signal' | 'permits'>, Pick<UsingOptions, 'onLost' | 'awaitRelease'> {
   /**
    * Makes the lock a semaphore with this many concurrent holders across all processes, from 1 to 1000. A function
    * returns the limit for each call. If callers use different values for a key, the smallest applies.
    */
-  readonly permits?: number | P | undefined;
+  readonly permits?: number | Permits | undefined;
   /**
    * What to do if the lock is still busy after `wait`: `'throw'` (default), `'skip'` the method, or return a function's
    * result.
@@ -25,7 +25,7 @@ export interface DecoratorOptions<B = OnBusy, P = never>
    * The compiler rejects `'skip'` if the return type does not include `undefined`. Startup rejects it on handlers that
    * must reply: HTTP routes, `@MessagePattern` handlers, and GraphQL queries and mutations.
    */
-  readonly onBusy?: B | undefined;
+  readonly onBusy?: Busy | undefined;
   /** Name of the backend to use, if LockModule has several `backends`. */
   readonly backend?: string | undefined;
   /** Name of an entry in the `presets` of LockModule. It supplies the times that this decorator does not set. */
@@ -57,7 +57,7 @@ export interface TransactionOption {
 }
 
 /** Only for `@Locked`. `N` is the type of `batch`, which the compiler checks if it is a literal. */
-export interface BatchOption<N = number> {
+export interface BatchOption<BatchSize = number> {
   /**
    * Lets the calls that wait in one process share a run of the method, with at most this many items. The last parameter
    * is the list of items, and the method returns one result per item. Calls share a run if their other arguments are equal.
@@ -80,7 +80,7 @@ export interface BatchOption<N = number> {
    *
    * Requires one key, `transaction`, and `strict` in LockModule.
    */
-  readonly batch?: N | undefined;
+  readonly batch?: BatchSize | undefined;
 }
 
 /** Options of `@Locked` for methods that have `@Cron` or `@Interval`. */
