@@ -22,7 +22,8 @@ const patchedPrototypes = new WeakSet<object>();
 
 /** Call this before the application constructs its locked classes. */
 export function trackCopiedInstances(moduleRef: ModuleRef): void {
-  const injector: unknown = Reflect.get(moduleRef, 'injector');
+  // A test may have replaced ModuleRef, even with `null`.
+  const { injector } = Object(moduleRef) as { readonly injector?: unknown };
   if (!isObject(injector)) return;
 
   // An application has several injectors, such as those for requests and for lazily loaded modules.
