@@ -6,8 +6,8 @@
 
 import type { Hold } from '../contract/backend.js';
 
-/** A registered symbol, because the backend may come from another copy of this package. */
-export const WATCH_LATE_RENEWALS = Symbol.for('nestjs-locked:watch-late-renewals');
+/** Not a symbol, because a tracing Proxy around a hold may put the name of each method into a string. */
+export const WATCH_LATE_RENEWALS = 'nestjs-locked:watch-late-renewals';
 
 /** @param deadline what `renew` would have returned, so it counts from when that request was sent */
 export type LateRenewalListener = (deadline: number) => void;

@@ -1,5 +1,6 @@
 /* These tests run a Locker with the default options on an IMITATION of a store, in virtual time. */
 import { compareAndSwapBackend, type SwapResult } from '../../../../lib/backends/compare-and-swap/index.js';
+import type { Hold } from '../../../../lib/core/contract/backend.js';
 import { Locker } from '../../../../lib/core/index.js';
 import { watchLateRenewals } from '../../../../lib/core/lease/late-renewal.js';
 import { ImitationStore } from '../../../support/imitation-store.js';
@@ -64,14 +65,23 @@ describe('the reply to a renewal that has timed out', () => {
   });
 });
 
-it('can watch a hold that the application has wrapped in a Proxy', async () => {
+/** Like a tracer that names its spans, this throws a TypeError for a symbol. */
+function getTraced(target: object, property: string): unknown {
+  const span = { name: `hold.${property}`, value: Reflect.get(target, property) as unknown };
+  return span.value;
+}
+
+it.each([
+  ['a plain Proxy', {}],
+  ['a tracing Proxy', { get: getTraced }],
+])('can watch a hold that the application has wrapped in %s', async (_, handler) => {
   const store = new ImitationStore();
   const backend = compareAndSwapBackend({
     name: 'imitation',
     read: (id) => Promise.resolve(store.read(id)),
     swap: (request) => Promise.resolve(store.swap(request)),
   });
-  const hold = new Proxy(await settle(expectGrant(backend, { key: KEY })), {});
+  const hold = new Proxy<Hold>(await settle(expectGrant(backend, { key: KEY })), handler);
 
   expect(() => watchLateRenewals(hold, () => undefined)).not.toThrow();
 });
