@@ -9,9 +9,18 @@ import { Fifo, type FifoEntry } from '../../../core/util/fifo.js';
 export type Priority = (typeof PRIORITIES)[number];
 const PRIORITIES = ['renewal', 'holder', 'acquirer'] as const;
 
+interface SchedulerOptions {
+  /**
+   * Whether renewals may use the last connection while no other statement waits. If the open connections go silent, a
+   * retry can then open a new one before a short lease ends. In exchange, a release may wait for one statement to end.
+   */
+  readonly lendsLastConnection?: boolean;
+}
+
 /**
  * Shares the backend's small connection pool between three priority classes, so that a release never queues behind the
- * polls of many waiters. `acquirer` statements never occupy all connections, and `renewal` statements only in a pool of 2.
+ * polls of many waiters. `acquirer` statements never occupy all connections, and `renewal` statements only in a pool of 2,
+ * or with `lendsLastConnection`.
  */
 export class ConnectionScheduler {
   readonly #waiting: Readonly<Record<Priority, Fifo<ConnectionRequest>>> = {
@@ -28,6 +37,7 @@ export class ConnectionScheduler {
   constructor(
     private readonly connections: number,
     private readonly timeoutMs: number,
+    private readonly options: SchedulerOptions = {},
   ) {}
 
   /**
@@ -72,7 +82,12 @@ export class ConnectionScheduler {
     if (renewal + holder + acquirer >= this.connections) return false;
     // While one renewal waits for a locked row, the batches need a second connection.
     if (priority === 'renewal' && renewal < 2) return true;
+    if (priority === 'renewal' && this.#canLendLastConnection()) return true;
     return priority === 'holder' || this.#busy[priority] < this.connections - 1;
+  }
+
+  #canLendLastConnection(): boolean {
+    return this.options.lendsLastConnection === true && !this.hasBacklog('holder') && !this.hasBacklog('acquirer');
   }
 
   #waitForConnection(priority: Priority, hasWaited: boolean, timeoutMs: number): Promise<void> {

@@ -52,6 +52,21 @@ describe('ConnectionScheduler', () => {
     await Promise.all(renewals.map(({ done }) => done));
   });
 
+  it.each(['holder', 'acquirer'] as const)('lends renewals the last connection until one %s waits', async (other) => {
+    const scheduler = new ConnectionScheduler(3, 1_000, { lendsLastConnection: true });
+    const renewals = [1, 2, 3, 4].map((n) => start(scheduler, 'renewal', `renew ${String(n)}`));
+    const waiting = start(scheduler, other, other);
+    await settle();
+    expect(order).toEqual(['renew 1', 'renew 2', 'renew 3']);
+
+    renewals[0]!.gate.open();
+    waiting.gate.open();
+    await settle();
+    expect(order.slice(3)).toEqual([other, 'renew 4']);
+    for (const gate of gates) gate.open();
+    await Promise.all([waiting, ...renewals].map(({ done }) => done));
+  });
+
   it("counts a reservation as an acquirer, and never reserves the holders' connection", async () => {
     const scheduler = new ConnectionScheduler(2, 1_000);
     const endReservation = scheduler.tryReserve();
