@@ -2,8 +2,11 @@
 
 import type { SwapRequest } from './adapter.js';
 
-/** The key of a property of an adapter: whether its requests share commands under load. */
-export const SENDS_BATCHES = Symbol('sends batches');
+/**
+ * The key of a property of an adapter: whether its requests share commands under load. It is not a symbol, which a
+ * tracing Proxy could not put into a string.
+ */
+export const SENDS_BATCHES = 'nestjs-locked:sends-batches';
 
 /** A swap as an adapter with batches gets it. */
 export interface HintedSwapRequest extends SwapRequest {

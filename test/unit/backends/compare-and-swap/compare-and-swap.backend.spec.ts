@@ -525,3 +525,16 @@ describe('the adapter', () => {
     expect(() => open(overrides as never, options as never)).toThrow(message);
   });
 });
+
+it('works with a tracing Proxy that puts each property name of the adapter into a string', async () => {
+  const spans: string[] = [];
+  const adapter = new Proxy(store.createAdapter(), {
+    get(target, property: string): unknown {
+      spans.push(`adapter.${property}`);
+      return Reflect.get(target, property);
+    },
+  });
+
+  await expectGrant(compareAndSwapBackend(adapter));
+  expect(spans).toContain('adapter.swap');
+});
