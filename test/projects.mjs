@@ -27,7 +27,6 @@ export const PROJECTS = {
   redis: { command: 'test', servers: ['redis'], fullRunNeeds: ['redis'] },
   postgres: { command: 'test', servers: ['postgres'], fullRunNeeds: SQL, versions: CLIENTS },
   sql: { command: 'test', servers: SQL, fullRunNeeds: SQL, versions: CLIENTS },
-  'redis-sql': { command: 'test', servers: ['redis', ...SQL], fullRunNeeds: SQL },
 
   slow: {
     command: 'test:slow',

@@ -60,7 +60,6 @@ jobs:
           - redis
           - postgres
           - sql
-          - redis-sql
           - slow
           - package
           - e2e

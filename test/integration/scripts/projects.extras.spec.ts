@@ -31,6 +31,8 @@ describe('the Jest projects', () => {
     expect((await listSpecs(['slow'])).sort()).toEqual(slow.sort());
     const expected = files.filter((file) => existsSync(file)).map((file) => resolve(file));
     expect(specs.sort()).toEqual(expected.sort());
+    // The job of an empty project would fail in full.yml.
+    expect(new Set(specs.map((spec) => findProject(relative('.', spec))))).toEqual(new Set(PROJECT_NAMES));
   }, 120_000);
 
   it('refuse a spec that none of them would run', () => {
