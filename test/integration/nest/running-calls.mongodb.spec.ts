@@ -6,6 +6,7 @@ import { getConnectionToken, InjectConnection, MongooseModule } from '@nestjs/mo
 import type { Connection } from 'mongoose';
 import { Locked, Locker, LockModule, LockService } from 'nestjs-locked';
 import { mongodb } from 'nestjs-locked/mongodb';
+import { isInstalledAtLeast } from '../../support/installed-version.js';
 import { startMongodb } from '../../support/servers/mongodb-server.js';
 import type { Server } from '../../support/servers/start-server.js';
 import { IS_NESTJS_10 } from '../../support/nestjs-version.js';
@@ -69,8 +70,9 @@ describe('an application whose locks use the connection of MongooseModule', () =
     const { app, logs } = await start('first');
     await app.get(LockService).acquire('manual');
     await app.close();
-    // On NestJS 10, the locks close before the connection, whatever the order of the imports.
-    if (IS_NESTJS_10) expect(logs).toEqual([expect.stringContaining('(reason: shutdown)')]);
+    // On these versions, the locks close before the connection, whatever the order of the imports.
+    const closesLocksFirst = IS_NESTJS_10 || isInstalledAtLeast('@nestjs/core', '12.8.0');
+    if (closesLocksFirst) expect(logs).toEqual([expect.stringContaining('(reason: shutdown)')]);
     else expect(logs).toContainEqual(expect.stringContaining('A lock may stay held until its lease expires'));
   });
 });

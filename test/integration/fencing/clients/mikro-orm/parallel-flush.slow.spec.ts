@@ -5,6 +5,7 @@ import { allowWarnings } from '../../../../support/allow-warnings.js';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
 import { useBank } from '../../../../support/fencing/bank.fixture.js';
 import { MAJOR_VERSIONS, PARALLEL_QUERIES } from '../../../../support/fencing/mikro-orm/versions.fixture.js';
+import { isInstalledAtLeast } from '../../../../support/installed-version.js';
 import { boot } from '../../../../support/nest/application.js';
 import { type Item, POST_TAGS, STOCK, TAGS, UPDATE } from './branches/shop.entities.js';
 import { openShop, type Shop } from './branches/shop.js';
@@ -56,6 +57,10 @@ function defineService() {
 }
 
 describe.each(MAJOR_VERSIONS)('with MikroORM %s', (version) => {
+  // In earlier versions, a query that populates a relation discards its unsaved links.
+  const keepsLinks = version === '7' && isInstalledAtLeast('@mikro-orm/core', '7.2.16', 'tools/clients');
+  const outcome = keepsLinks ? 'keeps' : 'loses';
+  const linksAfterQuery = keepsLinks ? [1, 2] : [1];
   let shop: Shop;
   let app: Awaited<ReturnType<typeof boot>>;
   let service: InstanceType<ReturnType<typeof defineService>>;
@@ -116,12 +121,12 @@ describe.each(MAJOR_VERSIONS)('with MikroORM %s', (version) => {
   }
 
   describe('a branch that adds a tag to a post, and then queries that post', () => {
-    it("loses the link during a joined method's flush, and gets the warning", async () => {
+    it(`${outcome} the link during a joined method's flush, and gets the warning`, async () => {
       await service.checkOut(async () => {
         const { item, tagAndQuery } = await prepareSteps();
         await duringSale({ item }, tagAndQuery);
       });
-      expect(await read(POST_TAGS)).toEqual([1]);
+      expect(await read(POST_TAGS)).toEqual(linksAfterQuery);
       expect(warnings).toEqual([warningAbout('checkOut')]);
     });
 
@@ -138,17 +143,17 @@ describe.each(MAJOR_VERSIONS)('with MikroORM %s', (version) => {
       expect(warnings).toEqual([]);
     });
 
-    it('also loses the link without this package, because the query does not flush first', async () => {
+    it(`also ${outcome} the link without this package`, async () => {
       await shop.em.fork().transactional(async () => {
         const { tagAndQuery } = await prepareSteps();
         await tagAndQuery();
       });
-      expect(await read(POST_TAGS)).toEqual([1]);
+      expect(await read(POST_TAGS)).toEqual(linksAfterQuery);
     });
   });
 
   describe('a query of a relation to which a joined method adds a link', () => {
-    it('loses the link if it returns during the flush, and gets the warning', async () => {
+    it(`${outcome} the link if it returns during the flush, and gets the warning`, async () => {
       await service.checkOut(async () => {
         const { queryTags, sellAndTag } = await prepareSteps();
         const reply = shop.gates.hold('reply', /^select/);
@@ -157,7 +162,7 @@ describe.each(MAJOR_VERSIONS)('with MikroORM %s', (version) => {
         await reply.entered;
         await Promise.all([query, sellAndTag(), update.entered.then(() => reply.open())]);
       });
-      expect([await read(TAGS), await read(STOCK)]).toEqual([[1], [9]]);
+      expect([await read(TAGS), await read(STOCK)]).toEqual([linksAfterQuery, [9]]);
       expect(warnings).toEqual([warningAbout('checkOut')]);
     });
 
@@ -278,14 +283,14 @@ describe.each(MAJOR_VERSIONS)('with MikroORM %s', (version) => {
     const createFork = () => shop.em.fork({ keepTransactionContext: true });
     const join = (work: Work) => service.join(work, 1);
 
-    it('loses the change without this package', async () => {
+    it(`${outcome} the change without this package`, async () => {
       await shop.em.fork().transactional(() => addTag(getSameManager, (work) => work()));
-      expect(await read(TAGS)).toEqual([1]);
+      expect(await read(TAGS)).toEqual(linksAfterQuery);
     });
 
-    it('loses the change of a joined method, without a warning', async () => {
+    it(`${outcome} the change of a joined method, without a warning`, async () => {
       await service.checkOut(() => addTag(getSameManager, join));
-      expect(await read(TAGS)).toEqual([1]);
+      expect(await read(TAGS)).toEqual(linksAfterQuery);
       expect(warnings).toEqual([]);
     });
 

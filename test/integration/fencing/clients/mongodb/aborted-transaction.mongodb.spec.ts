@@ -1,5 +1,5 @@
 import { AsyncResource } from 'node:async_hooks';
-import type { ClientSession, Collection, Db, MongoClient } from 'mongodb';
+import { type ClientSession, type Collection, type Db, type MongoClient, UUID } from 'mongodb';
 import * as fencing from '../../../../../lib/fencing/index.js';
 import { fencedTransaction } from '../../../../../lib/fencing/clients/mongodb/fenced.transaction.js';
 import { afterCommit } from '../../../../../lib/index.js';
@@ -25,6 +25,11 @@ const warnings = captureWarnings();
 function failOnce(command: string, failure: object): Promise<unknown> {
   const data = { failCommands: [command], ...failure };
   return fixture.db.admin().command({ configureFailPoint: 'failCommand', mode: { times: 1 }, data });
+}
+
+/** The driver refuses the values of Mongoose's copy of BSON if that has another major version. */
+function copySessionId(session: ClientSession): object {
+  return { id: new UUID(session.id!.id.toString('hex')) };
 }
 
 describe.each(['the driver', 'Mongoose'])('a callback that ends its transaction, with %s', (name) => {
@@ -116,7 +121,7 @@ describe.each(['the driver', 'Mongoose'])('a callback that ends its transaction,
     await failOnce('commitTransaction', { errorCode: BAD_VALUE });
     let hasRun = false;
     const restarting = run(async (session) => {
-      sessionIds.push(session.id);
+      sessionIds.push(copySessionId(session));
       await sell(session);
       afterCommit(() => (hasRun = true));
       await session.commitTransaction().catch(String);
@@ -169,7 +174,7 @@ describe.each(['the driver', 'Mongoose'])('a callback that ends its transaction,
   it('fails if an unawaited commitTransaction() fails', async () => {
     await failOnce('commitTransaction', { errorCode: BAD_VALUE });
     const committing = run(async (session) => {
-      sessionIds.push(session.id);
+      sessionIds.push(copySessionId(session));
       await sell(session);
       session.commitTransaction().catch(String);
     });
