@@ -13,7 +13,8 @@ import { lockContendedKeys, lockFreeKeys } from './throughput.work.js';
 /** The last release without batches on MongoDB. */
 const RELEASE_1_8 = 'test/package/released/nestjs-locked-a6c16eb.tgz';
 const PROCESSES_PER_BUILD = 2;
-const WARM_UP_MS = 2_000;
+/** The processes that happen to get the keys first stay ahead for about 10 s, until the others have queued for them. */
+const WARM_UP_MS = 15_000;
 
 export function createFreeKeys(network: Network, keys: number): Benchmark {
   const measure = ({ target, ms }: Round) => runInChild('rush/throughput.work', lockFreeKeys, { ...target, keys, ms });
