@@ -22,8 +22,8 @@ const patchedPrototypes = new WeakSet<object>();
 
 /** Call this before the application constructs its locked classes. */
 export function trackCopiedInstances(moduleRef: ModuleRef): void {
-  // A test may have replaced ModuleRef, even with `null`.
-  const { injector } = Object(moduleRef) as { readonly injector?: unknown };
+  // A test may have replaced ModuleRef with `null`, or with a mock that throws if an unknown property is read.
+  const injector: unknown = Object.getOwnPropertyDescriptor(Object(moduleRef), 'injector')?.value;
   if (!isObject(injector)) return;
 
   // An application has several injectors, such as those for requests and for lazily loaded modules.

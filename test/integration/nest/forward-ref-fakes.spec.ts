@@ -26,7 +26,23 @@ it('locks in an arrow property of a class with forwardRef(), with fake locks alo
   await app.close();
 });
 
-it.each([null, undefined, {}])('starts if a test replaces ModuleRef with %p', async (useValue) => {
+/** A mock that throws on every member of ModuleRef. NestJS itself looks for `then` and its hooks. */
+const strictMock = new Proxy(
+  {},
+  {
+    get(_, name) {
+      if (typeof name === 'symbol' || /^(then|constructor|on[A-Z]|before)/.test(name)) return undefined;
+      throw new Error(`${name} is not mocked.`);
+    },
+  },
+);
+
+it.each([
+  ['null', null],
+  ['undefined', undefined],
+  ['an empty object', {}],
+  ['a strict mock', strictMock],
+])('starts if a test replaces ModuleRef with %s', async (_, useValue) => {
   const stubs = [
     { provide: ModuleRef, useValue },
     { provide: 'payments', useValue: {} },
