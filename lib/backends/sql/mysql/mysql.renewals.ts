@@ -52,9 +52,10 @@ export class MysqlRenewals {
   }
 
   async renew(params: RenewalParams): Renewal {
-    if (this.#batched && this.batches?.isSuspended !== true) {
-      return await this.#batched.renew(params.key, params.name, params.leaseMs);
-    }
+    // A suspension lasts until the queue is empty. Renewals in a batch that fails again would overtake those that wait.
+    const isSuspended = this.batches?.isSuspended === true || this.#queued.size > 0;
+    if (this.#batched && !isSuspended) return await this.#batched.renew(params.key, params.name, params.leaseMs);
+
     if (!this.scheduler.hasBacklog('holder')) return await this.scheduler.run('holder', () => this.#send(params));
     return await this.#enqueue(params);
   }

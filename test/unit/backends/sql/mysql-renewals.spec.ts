@@ -8,9 +8,10 @@ import { createSeededRandom } from '../../../support/random.js';
 const POOL_SIZE = 5;
 const LEASE_MS = 10_000;
 
-/** An imitation of MySQL, on which every write succeeds after `delayMs`. */
+/** An imitation of MySQL, on which every write succeeds after `delayMs`. The reply to a batch is never usable. */
 class SlowMysql {
   delayMs = 0;
+  binlogFormat = 'STATEMENT';
   /** The number of renewals that it has received. */
   renewals = 0;
 
@@ -28,7 +29,7 @@ class SlowMysql {
       const rows = sql.startsWith('SELECT VERSION()')
         ? [['8.4.0', 1, 1, '', 0]]
         : sql.includes('@@')
-          ? [['STATEMENT']]
+          ? [[this.binlogFormat]]
           : [];
       const result = sql.startsWith('SELECT') ? rows : { insertId: sql.startsWith('INSERT') ? 1_000 : 1 };
       setTimeout(() => callback(null, result), this.delayMs);
@@ -37,7 +38,7 @@ class SlowMysql {
   }
 }
 
-describe('renewals on a server that logs statements, which has no batches', () => {
+describe('renewals on MySQL without batches', () => {
   let server: SlowMysql;
   let dialect: MysqlDialect;
 
@@ -66,7 +67,11 @@ describe('renewals on a server that logs statements, which has no batches', () =
     return await promise;
   }
 
-  it('loses no lease while the pool can send only two thirds of the renewals that are due', async () => {
+  it.each([
+    ['a server that logs statements', 'STATEMENT'],
+    ['a proxy that changes the replies to batches', 'ROW'],
+  ])('loses no lease on %s, while the pool can send only two thirds of the due renewals', async (_, binlogFormat) => {
+    server.binlogFormat = binlogFormat;
     const locker = new Locker(new SqlBackend(dialect), { heartbeat: false });
     const leases: Lease[] = [];
     for (let i = 0; i < 50; i++) leases.push(await after(66, locker.acquire(`key ${String(i)}`)));
