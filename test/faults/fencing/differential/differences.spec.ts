@@ -46,6 +46,7 @@ describe('the allowed differences', () => {
   it.each([
     ['cover a refusal that ends the call', { log: [aborted] }, []],
     ['cover a refusal that is caught', { log: [aborted, aborted] }, []],
+    ['cover a client that is closed after the refusal', { log: [aborted, aborted, { close: 'requested' }] }, []],
     ['do not cover a later step that succeeds', { log: [aborted, aborted, succeeded] }, ['log']],
     ['do not cover stored rows', { log: [aborted, aborted], ...stored }, ['rows']],
   ])('after a nested transaction of TypeORM could not begin, %s', (_, changes, parts) => {

@@ -14,7 +14,7 @@ interface Outcome {
 export interface Observation {
   readonly outcome: Outcome;
   /** The result of each step, and each error that the program has caught. */
-  readonly log: readonly { readonly caught?: Outcome }[];
+  readonly log: readonly { readonly caught?: Outcome; readonly close?: string }[];
   /** The length of the log when a nested transaction first failed. */
   readonly nestFailedAt?: number;
   /** The outcome of closing the client, if the program has done that. */
@@ -164,10 +164,10 @@ export const ALLOWED_DIFFERENCES: readonly AllowedDifference[] = [
   },
 ];
 
-/** Whether the logs differ, and no fenced step succeeds from the first difference on. */
+/** Whether the logs differ, and no fenced query succeeds from the first difference on. */
 function refusesRemainingSteps(own: Observation, fenced: Observation): boolean {
   const at = own.log.findIndex((entry, i) => !isDeepStrictEqual(entry, fenced.log[i]));
-  return at >= 0 && fenced.log.slice(at).every(({ caught }) => caught !== undefined);
+  return at >= 0 && fenced.log.slice(at).every(({ caught, close }) => caught !== undefined || close !== undefined);
 }
 
 /** The clone has the same prototypes as a child's message, which is created outside Jest's sandbox. */

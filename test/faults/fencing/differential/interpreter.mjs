@@ -42,6 +42,7 @@ const STEPS = {
   async close(run) {
     run.closing ??= run.close().then(() => 'closed', describeError);
     await (run.db.drainsOnClose ? setImmediate() : run.closing);
+    return 'requested';
   },
 };
 
