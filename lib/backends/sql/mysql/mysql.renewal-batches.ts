@@ -49,8 +49,10 @@ export class MysqlRenewalBatches implements RenewalBatches {
     };
   }
 
-  get isSuspended(): boolean {
-    return !this.#hasRenewed && systemClock.mono() < this.#suspendedUntil;
+  /** A suspension outlasts the queued renewals, because the keys of another failed batch would overtake them. */
+  isSuspended(hasQueuedRenewals: boolean): boolean {
+    if (this.#hasRenewed) return false;
+    return hasQueuedRenewals || systemClock.mono() < this.#suspendedUntil;
   }
 
   async #renew(statement: Statement<'rows'>, batch: readonly BatchValues[]): Promise<RenewedKeys> {
@@ -62,7 +64,7 @@ export class MysqlRenewalBatches implements RenewalBatches {
       return new Map(keys.map((key) => [key, { sent }]));
     } catch (error) {
       const wasSent = getKnownOutcome(error) !== 'not-applied';
-      if (wasSent && !this.isSuspended) this.#suspend();
+      if (wasSent && systemClock.mono() >= this.#suspendedUntil) this.#suspend();
       throw error;
     }
   }

@@ -19,7 +19,7 @@ interface RenewalParams {
 export interface RenewalBatches {
   readonly renewalStatements: Omit<RenewalStatements, 'renew'>;
   /** Whether the server must be treated as one without batches for now. */
-  readonly isSuspended?: boolean;
+  isSuspended?(hasQueuedRenewals: boolean): boolean;
 }
 
 /**
@@ -52,8 +52,7 @@ export class MysqlRenewals {
   }
 
   async renew(params: RenewalParams): Renewal {
-    // A suspension lasts until the queue is empty. Renewals in a batch that fails again would overtake those that wait.
-    const isSuspended = this.batches?.isSuspended === true || this.#queued.size > 0;
+    const isSuspended = this.batches?.isSuspended?.(this.#queued.size > 0) ?? false;
     if (this.#batched && !isSuspended) return await this.#batched.renew(params.key, params.name, params.leaseMs);
 
     if (!this.scheduler.hasBacklog('holder')) return await this.scheduler.run('holder', () => this.#send(params));

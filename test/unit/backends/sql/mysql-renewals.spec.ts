@@ -8,10 +8,12 @@ import { createSeededRandom } from '../../../support/random.js';
 const POOL_SIZE = 5;
 const LEASE_MS = 10_000;
 
-/** An imitation of MySQL, on which every write succeeds after `delayMs`. The reply to a batch is never usable. */
+/** An imitation of MySQL, on which every write succeeds after `delayMs`. */
 class SlowMysql {
   delayMs = 0;
   binlogFormat = 'STATEMENT';
+  /** A proxy drops the insert ID of this many batches. */
+  changedBatches = Infinity;
   /** The number of renewals that it has received. */
   renewals = 0;
 
@@ -23,7 +25,11 @@ class SlowMysql {
 
   #createConnection(): object {
     const ignore = (): void => undefined;
-    const execute = (query: string | { sql: string }, _: unknown, callback: (error: null, result: unknown) => void) => {
+    const execute = (
+      query: string | { sql: string },
+      values: string[],
+      callback: (error: null, result: unknown) => void,
+    ) => {
       const sql = typeof query === 'string' ? query : query.sql;
       if (/^UPDATE \S+ SET expires_at/.test(sql)) this.renewals++;
       const rows = sql.startsWith('SELECT VERSION()')
@@ -31,14 +37,23 @@ class SlowMysql {
         : sql.includes('@@')
           ? [[this.binlogFormat]]
           : [];
-      const result = sql.startsWith('SELECT') ? rows : { insertId: sql.startsWith('INSERT') ? 1_000 : 1 };
+      const written = sql.startsWith('UPDATE (')
+        ? this.#renewBatch(values)
+        : { insertId: sql.startsWith('INSERT') ? 1_000 : 1 };
+      const result = sql.startsWith('SELECT') ? rows : written;
       setTimeout(() => callback(null, result), this.delayMs);
     };
     return { execute, on: ignore, release: ignore, destroy: ignore, stream: { destroyed: true, destroy: ignore } };
   }
+
+  #renewBatch([rows]: string[]): object {
+    const { length } = JSON.parse(rows!) as unknown[];
+    const mask = this.changedBatches-- > 0 ? 0n : (1n << BigInt(length)) - 1n;
+    return { insertId: String(mask), affectedRows: length };
+  }
 }
 
-describe('renewals on MySQL without batches', () => {
+describe('renewals on a slow MySQL server', () => {
   let server: SlowMysql;
   let dialect: MysqlDialect;
 
@@ -84,6 +99,22 @@ describe('renewals on MySQL without batches', () => {
     expect(new Set(leases.map(({ state }) => state))).toEqual(new Set(['held']));
     await after(1_000, Promise.all(leases.map((lease) => lease.release())));
     await after(5_000, locker.close());
+  });
+
+  it('returns to batches as soon as one succeeds, although single renewals are still queued', async () => {
+    server.binlogFormat = 'ROW';
+    server.changedBatches = 1;
+    const locker = new Locker(new SqlBackend(dialect), { heartbeat: false });
+    const leases: Lease[] = [];
+    for (let i = 0; i < 50; i++) leases.push(await after(66, locker.acquire(`key ${String(i)}`)));
+
+    // Single renewals alone would lose leases at this round trip.
+    server.delayMs = 700;
+    await jest.advanceTimersByTimeAsync(4 * LEASE_MS);
+    expect(leases.filter(({ state }) => state === 'lost')).toHaveLength(0);
+
+    server.delayMs = 0;
+    await after(5_000, locker.close({ drain: 0 }));
   });
 
   it('lets a retry share a renewal that waits for a connection, but not one that was sent', async () => {
