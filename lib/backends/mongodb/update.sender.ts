@@ -29,6 +29,9 @@ export class UpdateSender {
   readonly #swaps = this.#createBatcher(THRESHOLDS.usual);
   readonly #reads = this.#createBatcher(THRESHOLDS.usual);
   readonly #likelyConflicts = this.#createBatcher(THRESHOLDS.conflicting);
+  // On a machine that is short of CPU, a batch is much slower than a single request. Renewals are therefore batched
+  // only if they are many themselves, and never with a burst of other calls.
+  readonly #renewals = this.#createBatcher(THRESHOLDS.usual);
   #isClosed = false;
 
   constructor(private readonly run: Run) {}
@@ -44,9 +47,8 @@ export class UpdateSender {
   }
 
   async swap(request: HintedSwapRequest): Promise<SwapResult> {
-    const { id, version, isGuess } = request;
-    const batcher = isGuess && this.#policy.expectsConflicts ? this.#likelyConflicts : this.#swaps;
-    const result = await (this.#mayBatch(id) ? batcher.send(request) : this.#sendOne(request));
+    const { id, version } = request;
+    const result = await (this.#mayBatch(id) ? this.#selectBatcher(request).send(request) : this.#sendOne(request));
     if (typeof result === 'string') return { outcome: result };
 
     const current = toRecord(result);
@@ -65,6 +67,11 @@ export class UpdateSender {
 
   #mayBatch(id: string): boolean {
     return this.sendsBatches && this.#policy.allows(id);
+  }
+
+  #selectBatcher({ isRenewal, isGuess }: HintedSwapRequest): CommandBatcher<Update, UpdateResult> {
+    if (isRenewal) return this.#renewals;
+    return isGuess && this.#policy.expectsConflicts ? this.#likelyConflicts : this.#swaps;
   }
 
   #createBatcher(threshold: number): CommandBatcher<Update, UpdateResult> {

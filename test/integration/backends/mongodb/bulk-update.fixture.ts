@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { jest } from '@jest/globals';
 import { type CommandStartedEvent, Db, type Document, MongoClient, type MongoClientOptions } from 'mongodb';
 import type { SwapRequest, SwapResult } from '../../../../lib/backends/compare-and-swap/index.js';
+import type { HintedSwapRequest } from '../../../../lib/backends/compare-and-swap/batch.hints.js';
 import type { MongodbLockOptions } from '../../../../lib/backends/mongodb/index.js';
 import type { LockDocument } from '../../../../lib/backends/mongodb/lock.document.js';
 import { MongodbAdapter } from '../../../../lib/backends/mongodb/mongodb.adapter.js';
@@ -75,6 +76,19 @@ export class WatchedAdapter {
 
   swapUnderLoad(requests: readonly SwapRequest[]) {
     return this.underLoad(() => requests.map((request) => this.adapter.swap(request)));
+  }
+
+  renewUnderLoad(requests: readonly SwapRequest[]) {
+    return this.underLoad(
+      () => requests.map((request) => this.renew(request)),
+      (id) => this.renew(creation(id)),
+    );
+  }
+
+  /** Sends a swap as the backend sends a renewal. */
+  renew(request: SwapRequest) {
+    const hinted: HintedSwapRequest = { ...request, isRenewal: true };
+    return this.adapter.swap(hinted);
   }
 
   readUnderLoad(requests: readonly SwapRequest[]) {

@@ -51,10 +51,11 @@ describe('batches on a replica set', () => {
     const blockedRenewals: Promise<unknown>[] = [];
     for (const isFirstRound of [true, false]) {
       watched.takeCommands();
-      const deadlines = await watched.underLoad(() => {
-        blockedRenewals.push(Promise.allSettled([watched.adapter.swap(successorOf(blocked))]));
+      const renewAll = () => {
+        blockedRenewals.push(Promise.allSettled([watched.renew(successorOf(blocked))]));
         return others.map((hold) => hold.renew!(60_000));
-      });
+      };
+      const deadlines = await watched.underLoad(renewAll, (id) => watched.renew(creation(id)));
       expect(deadlines).not.toContain(false);
       const batches = JSON.stringify(watched.commands.map(({ command }) => command['updates'] as unknown));
       expect(batches).toContain('lock:free:0');
@@ -126,26 +127,35 @@ function describeBatches(fixture: ReturnType<typeof useBatchServer>, writeConcer
       expect(await countBatches(() => times(140, grant))).toBe(1);
     });
 
+    it('sends a few renewals alone, however many other swaps are in flight', async () => {
+      const renewals = times(20, () => creation());
+      await watched.underLoad(() => [
+        ...times(100, () => watched.adapter.swap(creation())),
+        ...renewals.map((request) => watched.renew(request)),
+      ]);
+      expect(watched.takeCommands().sort()).toEqual([...times(20, () => 'findAndModify'), 'update']);
+    });
+
     it('retries renewals alone while their batch may be waiting for a blocked document', async () => {
-      const renewals = [await store(), await store()].map((stored) => ({ ...successorOf(stored), isRenewal: true }));
+      const renewals = [await store(), await store()].map(successorOf);
       interceptBatch(async (send) => {
-        await watched.swapUnderLoad(renewals);
+        await watched.renewUnderLoad(renewals);
         return await send();
       });
-      await watched.swapUnderLoad(renewals);
-      await watched.swapUnderLoad(renewals.map(successorOf));
+      await watched.renewUnderLoad(renewals);
+      await watched.renewUnderLoad(renewals.map(successorOf));
       expect(watched.takeCommands().filter((name) => name === 'findAndModify')).toHaveLength(2);
     });
 
     it('retries at most one full batch of renewals alone, because more mean that the server stalls', async () => {
-      const renewals = times(400, () => ({ ...creation(), isRenewal: true }));
+      const renewals = times(400, () => creation());
       interceptBatch(async (send) => {
         // By then, the second batch has been sent too.
         await setImmediate();
-        await watched.swapUnderLoad(renewals);
+        await watched.renewUnderLoad(renewals);
         return await send();
       });
-      await watched.swapUnderLoad(renewals);
+      await watched.renewUnderLoad(renewals);
       expect(watched.takeCommands().filter((name) => name === 'findAndModify')).toHaveLength(200);
     });
 
