@@ -3,6 +3,7 @@ import { TIMEOUT_SHARES } from '../../core/contract/timeout-shares.js';
 import type { SwapResult } from '../compare-and-swap/adapter.js';
 import type { HintedSwapRequest } from '../compare-and-swap/batch.hints.js';
 import { BatchPolicy } from './batch.policy.js';
+import { BatchWindow } from './batch.window.js';
 import { updateMany, type UpdateResult } from './bulk.update.js';
 import { CommandBatcher } from './command.batcher.js';
 import { DurableWriter } from './durable.writer.js';
@@ -34,7 +35,10 @@ export class UpdateSender {
   readonly #renewals = this.#createBatcher(THRESHOLDS.usual);
   #isClosed = false;
 
-  constructor(private readonly run: Run) {}
+  constructor(
+    private readonly run: Run,
+    private readonly getTimeoutMs: () => number,
+  ) {}
 
   /** Behind mongos, a shard that hangs would hold up the keys of the others. */
   get sendsBatches(): boolean {
@@ -75,9 +79,10 @@ export class UpdateSender {
   }
 
   #createBatcher(threshold: number): CommandBatcher<Update, UpdateResult> {
+    const window = new BatchWindow(() => this.getTimeoutMs());
     return new CommandBatcher<Update, UpdateResult>(threshold, {
       sendOne: (update) => this.#sendOne(update),
-      sendMany: (batch) => this.#sendMany(batch),
+      sendMany: (batch) => window.run(batch, () => this.#sendMany(batch)),
     });
   }
 

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
 import { jest } from '@jest/globals';
-import { Collection, type MongoClient, type MongoClientOptions } from 'mongodb';
+import { Collection, Db, type MongoClient, type MongoClientOptions } from 'mongodb';
 import { Mongoose } from 'mongoose';
 import { compareAndSwapBackend } from '../../../../lib/backends/compare-and-swap/index.js';
 import { parseLockRecord } from '../../../../lib/backends/compare-and-swap/lock.record.js';
@@ -85,6 +85,17 @@ function describeBatches(fixture: ReturnType<typeof useBatchServer>, writeConcer
       expect(results).toEqual(times(400, () => ({ outcome: 'applied' })));
       await watched.adapter.swap(creation());
       expect(watched.takeCommands()).toEqual(['update', 'update', 'findAndModify']);
+    });
+
+    it('sends three full batches at once, and the others later', async () => {
+      const command = jest.spyOn(Db.prototype, 'command');
+      const countBatches = () => command.mock.calls.filter(([sent]) => 'update' in sent).length;
+      const swapping = watched.swapUnderLoad(times(1_000, () => creation()));
+      await setImmediate();
+      const sentAtOnce = countBatches();
+
+      expect(await swapping).toEqual(times(1_000, () => ({ outcome: 'applied' })));
+      expect([sentAtOnce, countBatches()]).toEqual([3, 5]);
     });
 
     it('fits a full batch of the largest records into a command and a reply', async () => {
