@@ -1,25 +1,30 @@
 import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
-import { LockBackendError } from '../../core/contract/errors.js';
 import { TIMEOUT_SHARES } from '../../core/contract/timeout-shares.js';
-import { BACKEND_NAME } from './mongodb.errors.js';
+import { systemClock } from '../../core/time/clock.js';
 
-/** Three full batches keep a server busy. */
-const MAX_REQUESTS = 600;
+/** Three full batches keep a nearby server busy. A distant one gets more than the default quota's 3 renewals per ms. */
+const LIMIT = { minRequests: 600, requestsPerRoundTripMs: 5 };
+/** The shortest round trip must be able to rise, for example after a failover to another region. */
+const ROUND_TRIP_MAX_AGE_MS = 60_000;
 
 interface Batch {
   readonly length: number;
 }
 
 /**
- * Holds batches back while many requests are in flight.
+ * Holds batches back for a short time while many requests are in flight.
  *
  * The server works on all its commands at once. If they piled up there during a stall, they would reach their time limit
  * together, and their retries would keep the server overloaded.
+ *
+ * No reply within that time limit means an outage. Nothing waits then, because it would later compete with its own retry.
  */
 export class BatchWindow {
   readonly #inFlight = new Set<Batch>();
+  readonly #overdue = new Set<Batch>();
   /** The functions that start the waiting batches, oldest first. */
   readonly #waiting = new Set<() => void>();
+  #shortestRoundTrip = { ms: 0, measuredAt: -Infinity };
 
   constructor(private readonly getTimeoutMs: () => number) {}
 
@@ -27,53 +32,60 @@ export class BatchWindow {
     if (this.#isFull) await this.#waitToEnter(batch);
     else this.#inFlight.add(batch);
 
-    const timer = setTimeout(() => this.#leave(batch), this.#hangsAfterMs);
+    const sentAt = systemClock.mono();
+    const timer = setTimeout(() => this.#noteOverdue(batch), this.#maxWaitMs);
     try {
-      return await send();
+      const result = await send();
+      this.#noteReply(sentAt);
+      return result;
     } finally {
       clearTimeout(timer);
-      this.#leave(batch);
+      this.#inFlight.delete(batch);
+      this.#overdue.delete(batch);
+      this.#startWaiting();
     }
   }
 
-  /** A batch that hangs is no load. A longer timeout does not make the leases longer, whose renewals wait behind it. */
-  get #hangsAfterMs(): number {
+  /** A longer timeout does not make the leases longer, whose renewals wait here. */
+  get #maxWaitMs(): number {
     return TIMEOUT_SHARES.mongodbBatch * Math.min(this.getTimeoutMs(), OPERATION_TIMEOUT_MS);
   }
 
   get #isFull(): boolean {
-    return [...this.#inFlight].reduce((sum, { length }) => sum + length, 0) >= MAX_REQUESTS;
+    if (this.#overdue.size > 0) return false;
+    const requests = [...this.#inFlight].reduce((sum, { length }) => sum + length, 0);
+    return requests >= Math.max(LIMIT.minRequests, LIMIT.requestsPerRoundTripMs * this.#shortestRoundTrip.ms);
   }
 
-  /** Gives up when the callers have, so that an outage leaves no backlog. */
   #waitToEnter(batch: Batch): Promise<void> {
-    return new Promise((resolve, reject) => {
+    return new Promise((resolve) => {
       const enter = (): void => {
         clearTimeout(timer);
         this.#waiting.delete(enter);
         this.#inFlight.add(batch);
         resolve();
       };
-      const giveUp = (): void => {
-        this.#waiting.delete(enter);
-        reject(createOverloadError());
-      };
-      const timer = setTimeout(giveUp, this.getTimeoutMs());
+      const timer = setTimeout(enter, this.#maxWaitMs);
       this.#waiting.add(enter);
     });
   }
 
-  #leave(batch: Batch): void {
-    this.#inFlight.delete(batch);
+  #noteOverdue(batch: Batch): void {
+    this.#overdue.add(batch);
+    this.#startWaiting();
+  }
+
+  #noteReply(sentAt: number): void {
+    const now = systemClock.mono();
+    const { ms, measuredAt } = this.#shortestRoundTrip;
+    if (now - sentAt <= ms || now - measuredAt > ROUND_TRIP_MAX_AGE_MS)
+      this.#shortestRoundTrip = { ms: now - sentAt, measuredAt: now };
+  }
+
+  #startWaiting(): void {
     for (const enter of this.#waiting) {
       if (this.#isFull) return;
       enter();
     }
   }
-}
-
-function createOverloadError(): LockBackendError {
-  const message =
-    'MongoDB did not get to this request in time. Check that the server is reachable. If it is overloaded, lock fewer keys at once.';
-  return new LockBackendError(message, { backend: BACKEND_NAME, outcome: 'not-applied', transient: true });
 }

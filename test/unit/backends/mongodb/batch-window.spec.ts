@@ -9,30 +9,39 @@ afterEach(() => {
   jest.useRealTimers();
 });
 
-/** Submits batches of the given sizes. `sent` gets each batch when the window lets it pass. */
-function submit(sizes: readonly number[], timeoutMs = 2_000) {
+/** `sent` gets each submitted batch when the window lets it pass. */
+function createWindow(timeoutMs = 2_000) {
   const window = new BatchWindow(() => timeoutMs);
   const sent: { index: number; reply(): void; fail(error: Error): void }[] = [];
-  const results = sizes.map((length, index) => {
-    const send = () => new Promise<void>((reply, fail) => sent.push({ index, reply, fail }));
-    return window.run({ length }, send).catch((error: unknown) => error);
-  });
+
+  const submit = (count: number, length = 200) =>
+    Array.from({ length: count }, (_, index) => {
+      const send = () => new Promise<void>((reply, fail) => sent.push({ index, reply, fail }));
+      return window.run({ length }, send).catch((error: unknown) => error);
+    });
   const getSentAfter = async (ms: number): Promise<number[]> => {
     await jest.advanceTimersByTimeAsync(ms);
     return sent.map(({ index }) => index);
   };
-  return { sent, results, getSentAfter };
+  const completeRoundTrip = async (ms: number): Promise<void> => {
+    const results = submit(1);
+    await getSentAfter(ms);
+    sent.pop()!.reply();
+    await Promise.all(results);
+  };
+  return { sent, submit, getSentAfter, completeRoundTrip };
 }
 
-const fullBatches = (count: number): number[] => Array<number>(count).fill(200);
-
 it('does not hold back small batches', async () => {
-  const { getSentAfter } = submit(Array<number>(50).fill(10));
+  const { submit, getSentAfter } = createWindow();
+  void submit(50, 10);
   expect(await getSentAfter(0)).toHaveLength(50);
 });
 
 it('sends the oldest waiting batch after each reply or failure, and leaves no timer', async () => {
-  const { sent, results, getSentAfter } = submit(fullBatches(5));
+  const { sent, submit, getSentAfter, completeRoundTrip } = createWindow();
+  await completeRoundTrip(20);
+  const results = submit(5);
   expect(await getSentAfter(1_000)).toEqual([0, 1, 2]);
 
   sent[1]!.reply();
@@ -48,22 +57,44 @@ it('sends the oldest waiting batch after each reply or failure, and leaves no ti
 });
 
 it.each([
+  ['a distant server', [400], 0, 10],
+  ['a nearby server with a slow reply', [20, 400], 0, 3],
+  ['a server that has become distant', [20, 400], 61_000, 10],
+])('sets the limit for %s', async (_server, roundTrips, pauseMs, batches) => {
+  const { submit, getSentAfter, completeRoundTrip } = createWindow();
+  for (const ms of roundTrips) {
+    await getSentAfter(pauseMs);
+    await completeRoundTrip(ms);
+  }
+  void submit(20);
+  expect(await getSentAfter(0)).toHaveLength(batches);
+});
+
+it.each([
   [400, 300],
   [2_000, 1_500],
   [60_000, 1_500],
-])('with a timeout of %i ms, stops counting a batch after %i ms', async (timeoutMs, hangsAfterMs) => {
-  const { sent, getSentAfter } = submit(fullBatches(7), timeoutMs);
-  expect(await getSentAfter(hangsAfterMs - 1)).toHaveLength(3);
-  expect(await getSentAfter(1)).toHaveLength(6);
+])('with a timeout of %i ms, holds nothing back while a batch is older than %i ms', async (timeoutMs, overdueMs) => {
+  const { sent, submit, getSentAfter } = createWindow(timeoutMs);
+  void submit(3);
+  await getSentAfter(overdueMs - 1);
+  void submit(4);
+  expect(await getSentAfter(0)).toHaveLength(3);
+  expect(await getSentAfter(1)).toHaveLength(7);
 
-  // Its late reply must not make room a second time.
-  sent[0]!.reply();
-  expect(await getSentAfter(0)).toHaveLength(6);
+  for (const batch of sent.slice(0, 3)) batch.fail(new Error('closed'));
+  await getSentAfter(0);
+  void submit(1);
+  expect(await getSentAfter(0)).toHaveLength(7);
 });
 
-it('never sends a batch that has waited for the whole timeout', async () => {
-  const { results, getSentAfter } = submit(fullBatches(7));
-  await getSentAfter(2_000);
-  expect(await results[6]).toMatchObject({ code: 'LOCK_BACKEND', outcome: 'not-applied', transient: true });
-  expect(await getSentAfter(10_000)).toHaveLength(6);
+it('limits the wait behind a server that replies slowly', async () => {
+  const { sent, submit, getSentAfter, completeRoundTrip } = createWindow();
+  await completeRoundTrip(20);
+  void submit(10);
+  await getSentAfter(1_000);
+  for (const batch of [...sent]) batch.reply();
+
+  expect(await getSentAfter(499)).toHaveLength(6);
+  expect(await getSentAfter(1)).toHaveLength(10);
 });
