@@ -2,7 +2,10 @@ import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
 import { TIMEOUT_SHARES } from '../../core/contract/timeout-shares.js';
 import { systemClock } from '../../core/time/clock.js';
 
-/** Three full batches keep a nearby server busy. A distant one gets more than the default quota's 3 renewals per ms. */
+/**
+ * The requests that one window may have in flight. Three full batches keep a nearby server busy. For a distant one, the
+ * limit grows with the round trip, and allows more than the 3 renewals per ms that the default quota needs.
+ */
 const LIMIT = { minRequests: 600, requestsPerRoundTripMs: 5 };
 /** The shortest round trip must be able to rise, for example after a failover to another region. */
 const ROUND_TRIP_MAX_AGE_MS = 60_000;
@@ -17,7 +20,8 @@ interface Batch {
  * The server works on all its commands at once. If they piled up there during a stall, they would reach their time limit
  * together, and their retries would keep the server overloaded.
  *
- * No reply within that time limit means an outage. Nothing waits then, because it would later compete with its own retry.
+ * While a batch is overdue, the server may be unreachable. No batch waits then, because its requests would later compete
+ * with their own retries.
  */
 export class BatchWindow {
   readonly #inFlight = new Set<Batch>();
@@ -46,7 +50,7 @@ export class BatchWindow {
     }
   }
 
-  /** A longer timeout does not make the leases longer, whose renewals wait here. */
+  /** Capped at the default timeout, because renewals wait here, and a longer timeout does not extend their leases. */
   get #maxWaitMs(): number {
     return TIMEOUT_SHARES.mongodbBatch * Math.min(this.getTimeoutMs(), OPERATION_TIMEOUT_MS);
   }

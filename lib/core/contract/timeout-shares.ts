@@ -33,7 +33,10 @@ export const TIMEOUT_SHARES = {
   /** The longest extension of a queue entry on a slow store. It outlasts a refresh that times out. */
   compareAndSwapWaiterTtl: 4,
 
-  /** The server ends a batch, so that a blocked document does not look like an outage. */
+  /**
+   * The server ends a batch, so that a blocked document does not look like an outage. Under overload, a batch can also
+   * wait this long before it is sent, and its requests may then time out first.
+   */
   mongodbBatch: 0.75,
   /** The adapter reports a missing reply before the backend does, so that a read can still find the outcome. */
   mongodbReply: 0.98,
