@@ -26,7 +26,7 @@ def hang_up(*_):
 signal.signal(signal.SIGHUP, hang_up)
 os.write(stdout, b'exit %d\\n' % job.wait())
 `;
-/** Reports SIGHUP, and exits on SIGWINCH. `run` passes signals on in order, so a SIGHUP would be reported first. */
+/** Reports SIGHUP, and exits on SIGWINCH. Signals can overtake each other, so wait for an expected report first. */
 const REPORT_HANGUP = `trap 'echo got HUP' HUP; trap exit WINCH; echo "parent $PPID."; while :; do sleep 0.1; done`;
 
 // The tests run concurrently, and each one starts processes.
@@ -92,6 +92,7 @@ describe('run in a script', () => {
     const pid = await cli.untilPrinted(/parent (\d+)\./);
     cli.child.stdin.write('\n');
     await cli.untilPrinted(/hung up/);
+    if (isPassedOn) await cli.untilPrinted(/got HUP/);
     process.kill(Number(pid), 'SIGWINCH');
     expect((await cli.result).stdout.includes('got HUP')).toBe(isPassedOn);
   });
@@ -101,6 +102,7 @@ describe('run in a script', () => {
     const cli = new CliProcess(args, env, ['python3', '-c', LOGIN_SHELL, 'redirected']);
     const pid = Number(await cli.untilPrinted(/parent (\d+)\./));
     process.kill(pid, 'SIGHUP');
+    await cli.untilPrinted(/got HUP/);
     process.kill(pid, 'SIGWINCH');
     await cli.untilPrinted(/exit \d/);
     cli.child.stdin.end();
