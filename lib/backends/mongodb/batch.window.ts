@@ -81,9 +81,10 @@ export class BatchWindow {
 
   #noteReply(sentAt: number): void {
     const now = systemClock.mono();
-    const { ms, measuredAt } = this.#shortestRoundTrip;
-    if (now - sentAt <= ms || now - measuredAt > ROUND_TRIP_MAX_AGE_MS)
-      this.#shortestRoundTrip = { ms: now - sentAt, measuredAt: now };
+    const ms = now - sentAt;
+    const isShortest = ms <= this.#shortestRoundTrip.ms;
+    const isOutdated = now - this.#shortestRoundTrip.measuredAt > ROUND_TRIP_MAX_AGE_MS;
+    if (isShortest || isOutdated) this.#shortestRoundTrip = { ms, measuredAt: now };
   }
 
   #startWaiting(): void {
