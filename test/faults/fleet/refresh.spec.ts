@@ -43,12 +43,11 @@ describe.each(firstInQuickRun(['redis', 'sqlite', 'postgres', 'mariadb'] as cons
     ): Promise<void> {
       return retryOnStall(async () => {
         fleet = await RefreshFleet.start(backend.url, cache.adminUrl);
-        const results: RequestResult[] = [];
-        const reportedErrors = (): string[] => results.flatMap(({ errors }) => errors);
-        let requestedAt = now();
-        while (results.length < count && reportedErrors().length === 0) {
-          requestedAt = now();
-          results.push(await request(randomUUID()));
+        const results: (RequestResult & { readonly requestedAt: number })[] = [];
+        const listFailed = (): typeof results => results.filter(({ errors }) => errors.length > 0);
+        while (results.length < count && listFailed().length === 0) {
+          const requestedAt = now();
+          results.push(Object.assign(await request(randomUUID()), { requestedAt }));
         }
         // A duplicate load may start late, and closing waits for it.
         await fleet.close();
@@ -56,11 +55,13 @@ describe.each(firstInQuickRun(['redis', 'sqlite', 'postgres', 'mariadb'] as cons
           if (errors.length > 0) expect(loads).toBeLessThanOrEqual(expected.loads + errors.length);
           else expect({ loads, values }).toEqual({ loads: expected.loads, values: new Set([expected.value]) });
         }
-        const errors = reportedErrors();
+        // A background refresh can outlast its request, so an error may belong to an earlier request than the last.
+        const failed = listFailed();
+        const errors = failed.flatMap((result) => result.errors);
         if (errors.length > 0)
           throw new TimingFailure(`${errors.length} errors, the first: ${errors[0]}`, {
             delayMs: FATAL_DELAY_MS,
-            during: [periodSince(requestedAt)],
+            during: failed.map(({ requestedAt }) => periodSince(requestedAt)),
           });
       });
     }
