@@ -1,5 +1,4 @@
 import { type Admin, Kafka, logLevel, Partitioners, type Producer } from 'kafkajs';
-import { allowWarnings } from '../../support/allow-warnings.js';
 import type { Broker } from '../../support/brokers/broker.js';
 import { startKafka } from '../../support/brokers/kafka.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
@@ -8,9 +7,6 @@ import { type ConsumerConfig, type Order, TEST_TIMEOUT_MS, useFleet } from './fl
 /** The shortest session that a broker accepts by default. */
 export const SESSION_MS = 6_000;
 const FROM_BEGINNING = { subscribe: { fromBeginning: true } };
-
-// KafkaJS 2.2 sets a timer to minus the current time, which newer versions of Node report.
-allowWarnings(/^TimeoutNegativeWarning -\d{13} /);
 
 /** Gives each test of the file a Fleet, and a Kafka topic with two partitions. */
 export function useKafka() {

@@ -15,7 +15,6 @@ import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { type LockBackend, Locked, LockModule, LockService, UseLock } from 'nestjs-locked';
 import { redis } from 'nestjs-locked/redis';
 import { finalize, first, identity, lastValueFrom, NEVER, Observable, of, startWith, tap, toArray } from 'rxjs';
-import { allowWarnings } from '../../support/allow-warnings.js';
 import type { Broker } from '../../support/brokers/broker.js';
 import { startKafka } from '../../support/brokers/kafka.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
@@ -26,8 +25,6 @@ import { pollUntil } from '../../support/timing/poll-until.js';
 import { TEST_TIMEOUT_MS } from './fleet.js';
 
 jest.setTimeout(TEST_TIMEOUT_MS);
-// KafkaJS 2.2 sets a timer to minus the current time, which newer versions of Node report.
-allowWarnings(/^TimeoutNegativeWarning -\d{13} /);
 const warnings = captureWarnings();
 
 const KEY = 'order';

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
+import { allowWarnings } from '../allow-warnings.js';
 import { freePorts } from '../free-ports.js';
 import { PROGRAMS } from '../servers/debian-programs.mjs';
 import { download } from '../servers/downloads.mjs';
@@ -10,6 +11,8 @@ const CONFIG = 'server.properties';
 
 /** Starts a single Kafka node in KRaft mode. Debian has no Kafka, so its JAR files come from Maven Central. */
 export async function startKafka(): Promise<Broker> {
+  // KafkaJS 2.2 sets a timer to minus the current time, which newer versions of Node report.
+  allowWarnings(/^TimeoutNegativeWarning -\d{13} /);
   const jars = await download('kafka');
   const [controllerPort = 0] = await freePorts(1);
   const java = [...JAVA_OPTIONS, '-Xmx512m', '-cp', join(jars, '*')];
