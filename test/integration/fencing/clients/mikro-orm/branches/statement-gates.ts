@@ -7,6 +7,11 @@ interface Hold {
   readonly gate: Gate;
 }
 
+/** MikroORM 7.2.16 passes an INSERT as a raw fragment, which cannot be converted to a string. */
+function getSql(query: unknown): string {
+  return (query as { readonly sql?: string }).sql ?? String(query);
+}
+
 /** Delays chosen statements, like a slow server. */
 export class StatementGates {
   readonly #holds = new Set<Hold>();
@@ -15,7 +20,7 @@ export class StatementGates {
     const connection: { execute(query: unknown, ...rest: unknown[]): Promise<unknown> } = em.getConnection();
     const execute = connection.execute.bind(connection);
     connection.execute = async (query, ...rest) => {
-      const hold = [...this.#holds].find(({ pattern }) => pattern.test(String(query)));
+      const hold = [...this.#holds].find(({ pattern }) => pattern.test(getSql(query)));
       if (hold) this.#holds.delete(hold);
       if (hold?.part === 'statement') await hold.gate.pass();
       const reply = await execute(query, ...rest);
