@@ -14,6 +14,8 @@ const HOUR = 60 * 60 * 1000;
  * A shorter delay can neither end the shortest lease (3 s) nor exceed the timeout of the backend or the cache (2 s).
  */
 const FATAL_DELAY_MS = 1_500;
+/** Delays that are spread over a longer time than this do not add up to a timeout or a lost lease. */
+const SHORTEST_LEASE_MS = 3_000;
 
 describe.each(firstInQuickRun(['redis', 'sqlite', 'postgres', 'mariadb'] as const))(
   'cache stampede protection on %s',
@@ -47,7 +49,9 @@ describe.each(firstInQuickRun(['redis', 'sqlite', 'postgres', 'mariadb'] as cons
         const listFailed = (): typeof results => results.filter(({ errors }) => errors.length > 0);
         while (results.length < count && listFailed().length === 0) {
           const requestedAt = now();
-          results.push(Object.assign(await request(randomUUID()), { requestedAt }));
+          const result = await request(randomUUID());
+          // The fleet adds late loads to this object, so it must not be copied.
+          results.push(Object.assign(result, { requestedAt }));
         }
         // A duplicate load may start late, and closing waits for it.
         await fleet.close();
@@ -62,6 +66,7 @@ describe.each(firstInQuickRun(['redis', 'sqlite', 'postgres', 'mariadb'] as cons
           throw new TimingFailure(`${errors.length} errors, the first: ${errors[0]}`, {
             delayMs: FATAL_DELAY_MS,
             during: failed.map(({ requestedAt }) => periodSince(requestedAt)),
+            withinMs: SHORTEST_LEASE_MS,
           });
       });
     }
