@@ -1,14 +1,17 @@
 // Locked calls in the operators of an Observable, on the key that the Observable holds.
 
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { setImmediate } from 'node:timers/promises';
-import { Controller, type INestApplicationContext, Injectable } from '@nestjs/common';
+import { Controller, type INestApplicationContext, type INestMicroservice, Injectable } from '@nestjs/common';
 import { type ClientProxy, ClientProxyFactory, MessagePattern, Transport } from '@nestjs/microservices';
 import { Test } from '@nestjs/testing';
 import { currentLease, Locked, LockService } from 'nestjs-locked';
-import { concatAll, concatMap, defer, last, lastValueFrom, Observable, range, take, toArray } from 'rxjs';
+import { concatAll, concatMap, defer, last, lastValueFrom, map, Observable, range, take, timer, toArray } from 'rxjs';
 import { captureWarnings } from '../../support/capture-warnings.js';
 import { freePorts } from '../../support/free-ports.js';
 import { boot } from '../../support/nest/application.js';
+
+type Charge = () => Observable<unknown>;
 
 @Injectable()
 class Account {
@@ -46,13 +49,13 @@ class Account {
   }
 
   @Locked('account')
-  payInOperator(client: ClientProxy): Observable<string> {
-    return client.send('charge', 1).pipe(concatMap(() => this.markPaid()));
+  payInOperator(charge: Charge): Observable<string> {
+    return charge().pipe(concatMap(() => this.markPaid()));
   }
 
   @Locked('account')
-  async payWithAwait(client: ClientProxy): Promise<string> {
-    await lastValueFrom(client.send('charge', 1));
+  async payWithAwait(charge: Charge): Promise<string> {
+    await lastValueFrom(charge());
     return await this.markPaid();
   }
 
@@ -121,27 +124,68 @@ describe('a locked call in the subscriber of a locked Observable', () => {
   });
 });
 
-it('explains the timeout of a nested call in an operator after client.send(), which `await` avoids', async () => {
-  @Controller()
-  class Payments {
-    @MessagePattern('charge')
-    charge(): string {
-      return 'charged';
+describe('a nested call after a reply', () => {
+  const LOST_CONTEXT_ERROR = /Another call .*operator.*`await`/;
+
+  describe('that arrives in another async context', () => {
+    // An imitation of a connection that was opened outside the lock.
+    const runInConnection = AsyncLocalStorage.snapshot();
+    const charge: Charge = () => new Observable((subscriber) => runInConnection(() => timer(5).subscribe(subscriber)));
+
+    it('times out in an operator, with an explanation', async () => {
+      await expect(lastValueFrom(account.payInOperator(charge))).rejects.toThrow(LOST_CONTEXT_ERROR);
+      expect(warnings).toEqual([]);
+    });
+
+    it('joins the lease after `await`', async () => {
+      expect(await account.payWithAwait(charge)).toBe('paid');
+      expect(warnings).toEqual([]);
+    });
+  });
+
+  describe('of client.send()', () => {
+    @Controller()
+    class Payments {
+      @MessagePattern('charge')
+      charge(): string {
+        return 'charged';
+      }
     }
-  }
-  const [port] = await freePorts(1);
-  const tcp = { transport: Transport.TCP as const, options: { host: '127.0.0.1', port: port! } };
-  const service = (await Test.createTestingModule({ controllers: [Payments] }).compile()).createNestMicroservice(tcp);
-  await service.listen();
-  const client = ClientProxyFactory.create(tcp);
-  try {
-    // The socket keeps the async context of the first call.
-    expect(await account.payWithAwait(client)).toBe('paid');
-    await expect(lastValueFrom(account.payInOperator(client))).rejects.toThrow(/Another call .*operator.*`await`/);
-    expect(await account.payWithAwait(client)).toBe('paid');
-    expect(warnings).toEqual([]);
-  } finally {
-    client.close();
-    await service.close();
-  }
+
+    let service: INestMicroservice;
+    let client: ClientProxy;
+    const charge: Charge = () => client.send('charge', 1);
+
+    beforeEach(async () => {
+      const [port] = await freePorts(1);
+      const tcp = { transport: Transport.TCP as const, options: { host: '127.0.0.1', port: port! } };
+      service = (await Test.createTestingModule({ controllers: [Payments] }).compile()).createNestMicroservice(tcp);
+      await service.listen();
+      client = ClientProxyFactory.create(tcp);
+      // The socket keeps the async context of the first call.
+      await account.payWithAwait(charge);
+    });
+    afterEach(async () => {
+      client.close();
+      await service.close();
+    });
+
+    /** Only some versions of NestJS, such as 11.2.16, emit a reply in the async context of its subscriber. */
+    function keepsAsyncContext(): Promise<boolean> {
+      const storage = new AsyncLocalStorage<true>();
+      return storage.run(true, () => lastValueFrom(charge().pipe(map(() => storage.getStore() ?? false))));
+    }
+
+    it('joins the lease after `await`', async () => {
+      expect(await account.payWithAwait(charge)).toBe('paid');
+      expect(warnings).toEqual([]);
+    });
+
+    it('joins the lease in an operator if NestJS keeps the async context, and otherwise explains its timeout', async () => {
+      const expected = (await keepsAsyncContext()) ? /^paid$/ : LOST_CONTEXT_ERROR;
+      expect(await lastValueFrom(account.payInOperator(charge)).catch(String)).toMatch(expected);
+      expect(await account.payWithAwait(charge)).toBe('paid');
+      expect(warnings).toEqual([]);
+    });
+  });
 });
