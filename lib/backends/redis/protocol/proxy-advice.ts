@@ -9,10 +9,12 @@ const ADVICE =
 const UNKNOWN_INFO = /(unknown|unsupported) command\W+info\b/i;
 /** What ioredis and node-redis report if the server closes a connection without an error. */
 const CLOSED_BY_SERVER = /Connection is closed|Reached the max retries per request|Socket closed unexpectedly/;
+/** A server that closes a connection with unread requests resets it instead. */
+const RESET_BY_SERVER = /\b(ECONNRESET|EPIPE)\b/;
 
 /** Whether this failure of INFO, or of a handshake that includes INFO, is what a proxy causes. */
 export function isInfoRefusal(cause: unknown): boolean {
-  return UNKNOWN_INFO.test(String(cause)) || CLOSED_BY_SERVER.test(String(cause));
+  return [UNKNOWN_INFO, CLOSED_BY_SERVER, RESET_BY_SERVER].some((pattern) => pattern.test(String(cause)));
 }
 
 export function addProxyAdvice({ message, backend, cause, outcome, transient }: LockBackendError): LockBackendError {

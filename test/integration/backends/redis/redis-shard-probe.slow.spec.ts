@@ -1,5 +1,6 @@
 // The probe for a sharding proxy, on servers that have no shards.
 import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { redis, type RedisLockOptions } from '../../../../lib/backends/redis/index.js';
@@ -302,6 +303,17 @@ describe('with imitated replies', () => {
       expect(await start({ url: proxy.url, connection: { enableReadyCheck } })).toMatchObject([{ message, transient }]);
     });
   });
+});
+
+it('names a proxy in the error if the handshake is reset', async () => {
+  // An imitation of twemproxy, which sometimes resets the connection instead of closing it.
+  const imitation = createServer((socket) => socket.once('data', () => setTimeout(() => socket.resetAndDestroy(), 5)));
+  await once(imitation.listen(0, '127.0.0.1'), 'listening');
+  const { port } = imitation.address() as AddressInfo;
+  const findings = await start({ url: `redis://127.0.0.1:${String(port)}` });
+  await once(imitation.close(), 'close');
+  const message = expect.stringContaining('a proxy that does not support INFO') as unknown;
+  expect(findings).toMatchObject([{ message, transient: true, cause: { message: 'read ECONNRESET' } }]);
 });
 
 it('does not blame a proxy for a server that is down', async () => {
