@@ -13,6 +13,7 @@ export const RELEASES = [
   'f30d0a0', // 1.6.0, storage format 5
   'ca84902', // 1.7.0, storage format 5
   'a6c16eb', // 1.8.0, storage format 5
+  '6d9ffe7', // 1.9.0, storage format 5
 ] as const;
 
 export type Release = (typeof RELEASES)[number];
