@@ -25,6 +25,12 @@ export interface Quota {
 
 export const DEFAULT_QUOTA: Quota = { held: 10_000, waiting: 10_000, waitingPerKey: 1_000 };
 
+/**
+ * Why the ticks of a job keep waiting for its current run. `lostWithoutMaxHold` means that the run cannot be revoked
+ * either, and `openRuns` is the limit on runs that have not ended.
+ */
+export type SkipCause = 'noMaxHold' | 'lostWithoutMaxHold' | 'waitForCompletion' | 'openRuns';
+
 /** Receives the events that heartbeats and logs need. */
 export interface IncidentListener<Lease = object> {
   /** A key that had no holder or waiter in this Locker has one now. */
@@ -33,6 +39,9 @@ export interface IncidentListener<Lease = object> {
   onLost(lease: Lease, reason: LostReason): void;
   /** A leader election or a scheduled job has begun to retry, because it cannot use the backend. */
   onPaused(label: string, error: Error): void;
+  /** A newer tick of a job proceeds, although the run with this lease has not ended. */
+  onRunLeftBehind(lease: Lease): void;
+  onTicksSkipped(lease: Lease, cause: SkipCause): void;
 }
 
 /** The services and counters shared by all local queues and leases of one Locker. */

@@ -1,5 +1,6 @@
 import type { LostReason } from '../contract/errors.js';
 import type { Caller } from '../lease/caller.js';
+import type { SkipCause } from '../lease/context.js';
 import type { HeldLease } from '../lease/held-lease.js';
 import type { Clock } from '../time/clock.js';
 import { describeOmitted, LogLimiter } from '../warnings/log-limiter.js';
@@ -26,7 +27,7 @@ const DEFAULT_WARN_AFTER_MS = 60_000;
 /** Callers that skip a busy key log nothing, so a call that hangs would otherwise leave a single line. */
 const REPEAT_LONG_HOLD_MS = 3_600_000;
 
-type Kind = 'timeouts' | 'lost leases' | 'long holds' | 'reporting failures';
+type Kind = 'timeouts' | 'lost leases' | 'long holds' | 'runs left behind' | 'skipped ticks' | 'reporting failures';
 
 const LOSS_ADVICE: Readonly<Record<LostReason, string>> = {
   expired: 'The lease was not renewed in time. Check the backend, the network, and whether the event loop was blocked.',
@@ -37,10 +38,22 @@ const LOSS_ADVICE: Readonly<Record<LostReason, string>> = {
   shutdown: 'The call was still running when `shutdown.drain` ran out.',
 };
 
-/** Logs timeouts, lost leases and long holds. Each kind is rate-limited, and the omitted lines are counted. */
+const SKIP_ADVICE: Readonly<Record<SkipCause, string>> = {
+  noMaxHold:
+    'Without `maxHold`, later ticks wait for it. If it hangs, revoke the lock, and set `maxHold`. If this is expected, raise `warnAfter`.',
+  lostWithoutMaxHold:
+    'It has lost its lock, but without `maxHold`, later ticks still wait for it. Set `maxHold`, and give its requests a timeout.',
+  waitForCompletion:
+    'With `waitForCompletion`, later ticks wait for it even after `maxHold`. Give its requests a timeout, or remove that option.',
+  openRuns:
+    'Ten runs of the job are still open here, which is the limit. Ticks resume when one of them ends. Give their requests a timeout.',
+};
+
+/** Logs timeouts, lost leases, long holds and jobs that hang. Each kind is rate-limited, and the omitted lines are counted. */
 export class IncidentLog {
   readonly #limiter: LogLimiter<Kind>;
   readonly #longHoldReportedAt = new WeakMap<HeldLease, number>();
+  readonly #skipReportedAt = new WeakMap<HeldLease, number>();
   #snapshot: { readonly reading: Promise<Snapshot>; until: number } | undefined;
 
   constructor(
@@ -87,6 +100,26 @@ export class IncidentLog {
     }
   }
 
+  logRunLeftBehind(lease: HeldLease): void {
+    if (!this.#limiter.admit('runs left behind', lease)) return;
+
+    this.#warn(
+      `${this.#describeRun(lease)} It has lost its lock, so later ticks now run beside it. If it hangs, give its requests a timeout. If it is only slow, raise \`maxHold\`.`,
+    );
+  }
+
+  /** Warns once per run, and again every hour. */
+  logSkippedTicks(lease: HeldLease, cause: SkipCause): void {
+    const now = this.clock.mono();
+    const { warnAfterMs = 0 } = lease.settings;
+    if (cause === 'noMaxHold' && now - lease.grantedAt < warnAfterMs) return;
+    if (now - (this.#skipReportedAt.get(lease) ?? -Infinity) < REPEAT_LONG_HOLD_MS) return;
+
+    this.#skipReportedAt.set(lease, now);
+    if (!this.#limiter.admit('skipped ticks', lease.storeKey)) return;
+    this.#warn(`${this.#describeRun(lease)} This process skips the job's ticks. ${SKIP_ADVICE[cause]}`);
+  }
+
   logReportingFailure(consequence: string, error: unknown): void {
     if (!this.#limiter.admit('reporting failures', consequence)) return;
     this.#warn(`${consequence} Locking is not affected. ${describeError(error)}`);
@@ -100,6 +133,10 @@ export class IncidentLog {
   #describeLease({ storeKey, settings, token, grantedAt }: HeldLease, verb: string): string {
     const held = formatDuration(this.clock.mono() - grantedAt);
     return `The lock ${quote(storeKey)} of ${describeCaller(settings)} (token ${String(token)}) ${verb} ${held}`;
+  }
+
+  #describeRun({ storeKey, grantedAt }: HeldLease): string {
+    return `A run of the job ${quote(storeKey)} has not ended after ${formatDuration(this.clock.mono() - grantedAt)}.`;
   }
 
   #getSnapshot(): Promise<Snapshot> {

@@ -1,7 +1,7 @@
 import type { BackendClient } from '../backend/backend-client.js';
 import type { LostReason } from '../contract/errors.js';
 import type { Caller } from '../lease/caller.js';
-import type { IncidentListener } from '../lease/context.js';
+import type { IncidentListener, SkipCause } from '../lease/context.js';
 import type { HeldLease } from '../lease/held-lease.js';
 import type { Clock } from '../time/clock.js';
 import { describeOmitted, LogLimiter } from '../warnings/log-limiter.js';
@@ -50,6 +50,14 @@ export class IncidentReporter implements IncidentListener<HeldLease> {
 
     const subject = label === '' ? 'A leader election or scheduled job' : JSON.stringify(label);
     warn('store-unavailable', `${subject} cannot use its lock backend and will keep retrying. ${error.message}`);
+  }
+
+  onRunLeftBehind(lease: HeldLease): void {
+    this.log?.logRunLeftBehind(lease);
+  }
+
+  onTicksSkipped(lease: HeldLease, cause: SkipCause): void {
+    this.log?.logSkippedTicks(lease, cause);
   }
 
   /** Reports how many lines the rate limits have omitted. */

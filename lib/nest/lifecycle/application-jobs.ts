@@ -2,12 +2,20 @@ import { Injectable, Logger, type OnApplicationBootstrap, type OnModuleInit } fr
 import { DiscoveryService } from '@nestjs/core';
 import { LockUsageError } from '../../core/contract/errors.js';
 import type { Locker } from '../../core/locker.js';
+import type { Job } from '../../core/recipes/once/job.js';
 import { ignoreCommittedTick } from '../../core/recipes/once/tick-fence.js';
 import { callWithAction, getMethodJob, type JobAction, missingScheduleError } from '../invocation/job.method.js';
 import { getBoundLockService } from '../invocation/lock.binding.js';
 import type { JobRule } from '../metadata/job.rule.js';
 import { mayCallSuper, type LockedMember, getLockedMethods } from '../metadata/lock.metadata.js';
-import { isReadableCronJob, mergeDroppedTicks, onNewSchedule, wrapTimerTicks } from '../schedule/cron-job.js';
+import {
+  type CronJobLike,
+  isReadableCronJob,
+  mergeDroppedTicks,
+  onNewSchedule,
+  waitsForCompletion,
+  wrapTimerTicks,
+} from '../schedule/cron-job.js';
 import { checkDirectCalls, runAsTimer } from '../schedule/direct-calls.js';
 import { getFullKey, getJobTable, type MethodJobEntry } from '../schedule/job-table.js';
 import { type DeclaredTimer, getDeclaredTimer, isValidInterval } from '../schedule/method.schedule.js';
@@ -144,7 +152,14 @@ export class ApplicationJobs implements OnModuleInit, OnApplicationBootstrap {
 
   #followCronJob(job: MethodJob, timers: MountedTimers): void {
     const { instance, property, key, rule, timer, locker, entry } = job;
-    let hasStarted = false;
+    let scheduledJob: Job | undefined;
+    const followSchedule = async (cronJob: CronJobLike): Promise<void> => {
+      const hasStarted = scheduledJob !== undefined;
+      scheduledJob = getMethodJob(locker, key, rule, timer);
+      scheduledJob.setWaitForCompletion(waitsForCompletion(cronJob));
+      await (hasStarted ? scheduledJob.syncSchedule() : this.#catchUp(job));
+    };
+
     timers.watchCronJob(instance, property, timer, (cronJob) => {
       wrapTimerTicks(cronJob, (fire) => runAsTimer(timer, fire));
       if (!isReadableCronJob(cronJob)) {
@@ -153,12 +168,10 @@ export class ApplicationJobs implements OnModuleInit, OnApplicationBootstrap {
         return;
       }
       entry.cronJobs.set(timer.options, cronJob);
-      mergeDroppedTicks(cronJob);
+      mergeDroppedTicks(cronJob, () => scheduledJob?.onTickDropped());
       onNewSchedule(cronJob, () => {
         entry.cronJobs.set(timer.options, cronJob);
-        if (hasStarted) this.#logFailure(getMethodJob(locker, key, rule, timer).syncSchedule());
-        else this.#logFailure(this.#catchUp(job));
-        hasStarted = true;
+        this.#logFailure(followSchedule(cronJob));
       });
     });
   }

@@ -58,7 +58,9 @@ export function scheduleJob(locker: Locker, key: string, options: ScheduleJobOpt
   const schedule = createSchedule(expression, timeZone, period);
   const runtimeJob = new RuntimeJob(locker, key, jobOptions, () => schedule, work);
   const timer = detached(() => new JobTimer(schedule, () => void runtimeJob.ring()));
-  const { signal } = runtimeJob.job;
+  const { job } = runtimeJob;
+  const { signal } = job;
+  job.setWaitForCompletion(false);
   const stopTimer = (): void => {
     timer.stop();
     signal.removeEventListener('abort', stopTimer);
@@ -93,7 +95,9 @@ export function lockCronJob(
   };
   const handle = runtimeJob.register(stopTimer, stopTimer);
   cron.setCallback(cronJob, () => runtimeJob.ring());
-  cron.mergeDroppedTicks(cronJob);
+  const { job } = runtimeJob;
+  job.setWaitForCompletion(cron.waitsForCompletion(cronJob));
+  cron.mergeDroppedTicks(cronJob, () => job.onTickDropped());
   cron.onNewSchedule(cronJob, () => runtimeJob.onNewSchedule());
   return handle;
 }

@@ -13,7 +13,16 @@ export interface JobRecordSnapshot {
   readonly now: number;
 }
 
-interface RetryOptions {
+/** Returns the new record, or `undefined` to leave the record as it is. It is called again after a conflict. */
+type RecordChange = (record: JobRecord) => JobRecord | undefined;
+
+/** The record that a {@link RecordChange} was last applied to, and whether its result was written. */
+interface UpdateResult {
+  readonly previous: JobRecord;
+  readonly isChanged: boolean;
+}
+
+export interface RetryOptions {
   /** The label under which a failed attempt is reported. */
   readonly label: string;
   readonly keepMs?: number | undefined;
@@ -50,13 +59,27 @@ export class JobRecordRepository {
    * @returns `false` if the record has changed, because another attempt has started
    * @throws LockBackendError or LockShutdownError if the Locker closes before the backend replies
    */
-  async replaceWithRetry(
-    expected: string,
-    record: JobRecord,
-    { label, keepMs, throttle, stopSignal }: RetryOptions,
-  ): Promise<boolean> {
+  async replaceWithRetry(expected: string, record: JobRecord, options: RetryOptions): Promise<boolean> {
+    return (await this.#retry(() => this.replace(expected, record, options.keepMs), options)) !== undefined;
+  }
+
+  /** Applies `change` to the current record. */
+  async update(change: RecordChange): Promise<UpdateResult> {
+    for (;;) {
+      const { record: previous, text } = await this.read();
+      const record = change(previous);
+      if (!record) return { previous, isChanged: false };
+      if ((await this.replace(text, record)) !== undefined) return { previous, isChanged: true };
+    }
+  }
+
+  /** Like {@link update}, with the retries of {@link replaceWithRetry}. */
+  updateWithRetry(change: RecordChange, options: RetryOptions): Promise<UpdateResult> {
+    return this.#retry(() => this.update(change), options);
+  }
+
+  async #retry<T>(send: () => Promise<T>, { label, throttle, stopSignal }: RetryOptions): Promise<T> {
     const { background } = this.context.client;
-    const send = async (): Promise<boolean> => (await this.replace(expected, record, keepMs)) !== undefined;
     const attempt = throttle ? () => runOrBypass(throttle, send, stopSignal) : send;
     const report = (error: unknown): void => this.context.telemetry.backgroundError(label, error);
     return await background.track(background.retryUntilClosed(attempt, report));

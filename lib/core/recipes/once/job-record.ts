@@ -17,6 +17,10 @@ export interface StartedRun {
   readonly since: number;
   /** The number of consecutive attempts that started and did not finish, including this one. */
   readonly attempt: number;
+  /** The earliest time at which `maxHold` ends a scheduled run. See `late-runs.ts`. */
+  readonly deadline?: number;
+  /** Set if a run with a `deadline` has thrown after losing its lease, so that it can no longer finish. */
+  readonly hasThrown?: true;
 }
 
 export interface EndedRun {
@@ -40,12 +44,18 @@ export interface JobRecord {
   readonly next?: number;
 }
 
+/** The record that a run writes at its end, if no other run has changed the record. */
+export interface SettledRecord extends JobRecord {
+  readonly settled: number;
+  readonly last: EndedRun;
+}
+
 /** Whether the record has a run that must be taken over. A forced run of a settled tick need not be. */
 export function hasUnsettledRun({ run, settled = -Infinity }: JobRecord): boolean {
   return run !== undefined && (run.tick ?? Infinity) > settled;
 }
 
-const TIME_FIELDS = new Set(['settled', 'tick', 'since', 'ended', 'next']);
+const TIME_FIELDS = new Set(['settled', 'tick', 'since', 'ended', 'next', 'deadline']);
 
 /** Writes times as ISO strings, so that people can read the stored record. */
 export function serializeJobRecord(record: JobRecord): string {

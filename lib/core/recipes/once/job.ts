@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import type { LockerContext } from '../../lease/context.js';
 import { findRunningLease } from '../../lease/joinable-lease.js';
 import { detached } from '../../lease/lease-scope.js';
@@ -40,6 +41,8 @@ export class Job {
     private readonly onRemoved: (job: Job) => void,
   ) {
     const stopSignal = this.#stop.signal;
+    // Each open run has a listener.
+    setMaxListeners(0, stopSignal);
     const retryLoop = new RetryLoop(context, label, stopSignal);
     const records = new JobRecordRepository(context, key);
     this.#runtime = { context, locker, key, label, definition, records, retryLoop, throttles, stopSignal };
@@ -60,6 +63,17 @@ export class Job {
   /** @internal Called by `Locker.job()`. */
   redefine(definition: JobDefinition): void {
     this.#runtime.definition = definition;
+  }
+
+  /** @internal With `true`, a tick waits for the current run of this process even after `maxHold`. */
+  setWaitForCompletion(isSet: boolean): void {
+    this.#runner.openRuns.waitsForCompletion = isSet;
+  }
+
+  /** @internal Called in place of {@link ring} by a timer with `waitForCompletion` whose last call has not ended. */
+  onTickDropped(): void {
+    const tick = this.schedule.lastDue(this.context.clock.wall() + TIMER_TOLERANCE_MS);
+    if (tick !== undefined) this.#runner.openRuns.onTick(tick);
   }
 
   /**

@@ -57,6 +57,13 @@ export class PendingTicks {
     for (const { resolve } of finished) resolve();
   }
 
+  /** Moves `tick` and all older ticks to a new list. */
+  splitOff(tick: number): PendingTicks {
+    const older = new PendingTicks();
+    older.#ticks = this.#ticks.splice(0, this.upTo(tick).length);
+    return older;
+  }
+
   rejectAll(error: unknown): void {
     for (const pending of this.#ticks.splice(0)) pending.reject(error);
   }

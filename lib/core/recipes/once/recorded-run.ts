@@ -5,10 +5,14 @@ import { LockLostError } from '../../contract/errors.js';
 import type { HeldLease } from '../../lease/held-lease.js';
 import { warnOnce } from '../../warnings/warn.js';
 import type { CallbackResult } from './job-callback.js';
-import { type JobRecord, serializeJobRecord } from './job-record.js';
+import { type JobRecord, serializeJobRecord, type SettledRecord, type StartedRun } from './job-record.js';
+import type { RetryOptions } from './job-record.repository.js';
 import type { JobRuntime } from './job-runtime.js';
+import { isRepeated, mergeEnd, mergeRefund, mergeUnfinished } from './late-runs.js';
 import { decideRunEnd, type RunEnd, type RunKind } from './run-end.js';
 import { isTickCommitted } from './tick-fence.js';
+
+type Records = JobRuntime['records'];
 
 /** A run whose start has been written to the job record. */
 export interface RecordedRun {
@@ -18,7 +22,9 @@ export interface RecordedRun {
   readonly text: string;
   /** Replaces that record if the run is interrupted. */
   readonly interruptedRecord?: JobRecord;
-  readonly getSettledRecord: (ended: number, outcome: 'done' | 'failed') => JobRecord;
+  /** The start of a scheduled run with `maxHold`, whose end is merged into a record that other runs have changed. */
+  readonly mergeableStart?: StartedRun;
+  readonly getSettledRecord: (ended: number, outcome: 'done' | 'failed') => SettledRecord;
   /** The time to live of the settled record. Default: unlimited. */
   readonly keepMs?: number | undefined;
   /** Throttles the write that ends the run. */
@@ -36,16 +42,15 @@ export async function releaseUnlessStarted<R>(lease: HeldLease, recordStart: () 
   }
 }
 
-/**
- * Runs the callback, records how the run ended, and releases the lease.
- *
- * @returns as `failure`, the callback's error, or else the reason why the run is not recorded as done
- */
+/** `failure` has the callback's error, or else the reason why the run is not recorded as done. */
+export type RunResult = CallbackResult & { readonly end: RunEnd };
+
+/** Runs the callback, records how the run ended, and releases the lease. */
 export async function executeRun(
   { records, label, stopSignal }: Pick<JobRuntime, 'records' | 'label'> & { readonly stopSignal?: AbortSignal },
   lease: HeldLease,
   run: RecordedRun,
-): Promise<CallbackResult & { readonly end: RunEnd }> {
+): Promise<RunResult> {
   const { clock } = lease.context;
   const writeOptions = { label, stopSignal, throttle: run.throttle };
   let result: CallbackResult = {};
@@ -65,17 +70,22 @@ export async function executeRun(
         isSignalUsed: lease.isSignalUsed,
       });
     }
+
+    const endedAt = run.since + Math.round(clock.mono() - startedAt);
     if (end === 'interrupted') {
-      if (run.interruptedRecord) await records.replaceWithRetry(run.text, run.interruptedRecord, writeOptions);
+      await recordInterruption(records, run, writeOptions);
       result.failure ??= { error: stopSignal?.aborted ? stopSignal.reason : createLostError(lease) };
-    } else if (end !== 'unfinished') {
+    } else if (end === 'unfinished') {
+      if (await recordUnfinished(records, lease, run, endedAt)) return { ...result, end: 'failed' };
+    } else {
       lease.beforeShutdownRelease = undefined;
-      const record = run.getSettledRecord(run.since + Math.round(clock.mono() - startedAt), end);
+      const record = run.getSettledRecord(endedAt, end);
       let isRecorded = false;
       const hasFinishedInTime = lease.lostReason === undefined;
       try {
         for (const text of ownTexts)
           isRecorded ||= await records.replaceWithRetry(text, record, { ...writeOptions, keepMs: run.keepMs });
+        isRecorded ||= await recordMergedEnd(records, run, record, writeOptions);
       } finally {
         const isCutOff = hasFinishedInTime && lease.lostReason === 'shutdown';
         if (!isRecorded && isCutOff && run.kind === 'scheduled') warnAboutUnrecordedEnd();
@@ -93,20 +103,65 @@ export async function executeRun(
   }
 }
 
+async function recordInterruption(records: Records, run: RecordedRun, options: RetryOptions): Promise<void> {
+  const { text, interruptedRecord, mergeableStart } = run;
+  if (!interruptedRecord || (await records.replaceWithRetry(text, interruptedRecord, options))) return;
+  if (mergeableStart) await records.updateWithRetry((record) => mergeRefund(record, mergeableStart), options);
+}
+
+/** @returns whether the run counts as failed, because a newer tick has started in place of a repeat */
+async function recordUnfinished(
+  records: Records,
+  lease: HeldLease,
+  run: RecordedRun,
+  endedAt: number,
+): Promise<boolean> {
+  const { mergeableStart } = run;
+  if (!mergeableStart) return false;
+
+  const failed = run.getSettledRecord(endedAt, 'failed');
+  try {
+    // No retries, because this write changes only what is reported about the job.
+    const { previous, isChanged } = await records.update((record) => mergeUnfinished(record, mergeableStart, failed));
+    return isChanged && previous.run?.id !== mergeableStart.id;
+  } catch (error) {
+    lease.reportError(error);
+    return false;
+  }
+}
+
+/** @returns whether the run has ended like any other: its end can be merged, and no other run has repeated its tick */
+async function recordMergedEnd(
+  records: Records,
+  { mergeableStart }: RecordedRun,
+  ended: SettledRecord,
+  options: RetryOptions,
+): Promise<boolean> {
+  if (!mergeableStart) return false;
+
+  const { previous } = await records.updateWithRetry((record) => mergeEnd(record, mergeableStart, ended), options);
+  return !isRepeated(previous, mergeableStart);
+}
+
 /**
  * Takes back the attempt of a scheduled run that outlasts `shutdown.drain`, before the next holder can count it. The
  * callback may still finish afterwards, and can then settle its tick unless another attempt has started.
  *
  * @returns the texts that the record can have during this run, oldest first. A refund adds its text
  */
-function refundAtShutdown(records: JobRuntime['records'], lease: HeldLease, run: RecordedRun): ReadonlySet<string> {
-  const { kind, text, interruptedRecord } = run;
+function refundAtShutdown(records: Records, lease: HeldLease, run: RecordedRun): ReadonlySet<string> {
+  const { kind, text, interruptedRecord, mergeableStart } = run;
   const ownTexts = new Set([text]);
   if (kind !== 'scheduled' || !interruptedRecord) return ownTexts;
   lease.beforeShutdownRelease = async () => {
     ownTexts.add(serializeJobRecord(interruptedRecord));
     // No retries, because the time for the shutdown is used up.
-    await records.replace(text, interruptedRecord).catch((error: unknown) => lease.reportError(error));
+    try {
+      const isRefunded = (await records.replace(text, interruptedRecord)) !== undefined;
+      if (!isRefunded && mergeableStart) await records.update((record) => mergeRefund(record, mergeableStart));
+    } catch (error) {
+      lease.reportError(error);
+    }
   };
   return ownTexts;
 }

@@ -14,6 +14,7 @@
  *   commits only once (see `tick-fence.ts`).
  * - After MAX_ATTEMPTS unfinished attempts, the tick is given up. `run-end.ts` decides which runs settle their tick,
  *   and which count as an attempt.
+ * - A process has one run at a time, until that run outlasts `maxHold` (see `open-runs.ts`).
  * - Recording a run and releasing the lock need not be atomic. A crash between them only keeps the key locked for longer.
  */
 
@@ -26,8 +27,10 @@ import { runJobCallback } from './job-callback.js';
 import { hasUnsettledRun, type JobRecord } from './job-record.js';
 import type { JobRecordSnapshot } from './job-record.repository.js';
 import { type JobRuntime, retryThrottled } from './job-runtime.js';
+import { getDeadlineField, overtakesLateRun } from './late-runs.js';
+import { OpenRuns } from './open-runs.js';
 import { type JobWork, PendingTicks } from './pending-ticks.js';
-import { executeRun, type RecordedRun, releaseUnlessStarted } from './recorded-run.js';
+import { executeRun, type RecordedRun, releaseUnlessStarted, type RunResult } from './recorded-run.js';
 import { getNextField } from './schedule.js';
 import { getNextFieldOfRun } from './schedule-change.js';
 import { reportUnrunTicks } from './unrun-ticks.js';
@@ -38,6 +41,7 @@ export const MAX_CLOCK_AHEAD_MS = 5_000;
 const MAX_ATTEMPTS = 3;
 
 export class TickRunner {
+  readonly openRuns = new OpenRuns();
   readonly #pendingTicks = new PendingTicks();
   #isProcessing = false;
 
@@ -49,6 +53,7 @@ export class TickRunner {
     // The job must not inherit the locks of the code that triggered it.
     return detached(() => {
       const settled = this.#pendingTicks.add(tick, work);
+      this.openRuns.onTick(tick);
       if (!this.#isProcessing) void this.#processPendingTicks();
       return settled;
     });
@@ -99,10 +104,31 @@ export class TickRunner {
     if (!lease) return;
     const run = await releaseUnlessStarted(lease, () => this.#recordStart(lease));
     if (!run) return;
-    const { end, failure } = await executeRun(this.job, lease, run);
-    if (end === 'failed') this.#publishTick('failed', run.tick, 1, failure?.error);
+
+    const execution = executeRun(this.job, lease, run);
+    if ((await this.openRuns.waitFor(lease, run.tick, execution)) === 'ended') {
+      this.#onRunEnd(this.#pendingTicks, run.tick, await execution);
+    } else {
+      void this.#followRunLeftBehind(run.tick, execution);
+    }
+  }
+
+  /** Takes the run's ticks out of the pending ones, so that this process does not repeat them beside that run. */
+  async #followRunLeftBehind(tick: number, execution: Promise<RunResult>): Promise<void> {
+    const ticks = this.#pendingTicks.splitOff(tick);
+    try {
+      this.#onRunEnd(ticks, tick, await execution);
+    } catch (error) {
+      if (!this.job.stopSignal.aborted) ticks.rejectAll(error);
+    } finally {
+      ticks.settle(tick);
+    }
+  }
+
+  #onRunEnd(ticks: PendingTicks, tick: number, { end, failure }: RunResult): void {
+    if (end === 'failed') this.#publishTick('failed', tick, 1, failure?.error);
     // After any other end, the tick stays pending for the next holder, which may be this process.
-    if (end === 'done' || end === 'failed') this.#pendingTicks.settle(run.tick, failure);
+    if (end === 'done' || end === 'failed') ticks.settle(tick, failure);
     if (end === 'unfinished') this.job.context.telemetry.backgroundError(this.job.label, failure?.error);
   }
 
@@ -116,12 +142,14 @@ export class TickRunner {
     if (!due || due.tick <= (snapshot.record.settled ?? -Infinity)) return undefined;
     const { record, now: since } = snapshot;
     const { tick, work, runInContext } = due;
-    if (record.run && record.run.attempt >= MAX_ATTEMPTS) {
+    const lateRun = overtakesLateRun(record, tick, since) ? record.run : undefined;
+    const earlierAttempts = lateRun ? 0 : (record.run?.attempt ?? 0);
+    if (record.run && earlierAttempts >= MAX_ATTEMPTS) {
       // Gives up only the tick of the unfinished run. A newer tick starts again with its first attempt.
       await this.#giveUp(snapshot, record.run.tick ?? tick, record.run.since);
       return undefined;
     }
-    const run = { id: randomUUID(), tick, since, attempt: (record.run?.attempt ?? 0) + 1 };
+    const run = { id: randomUUID(), tick, since, attempt: earlierAttempts + 1, ...getDeadlineField(lease, since) };
     const next = getNextFieldOfRun(record, this.job.definition.schedule, tick);
     const text = await this.#replace(snapshot.text, { ...record, run, ...next });
     if (text === undefined) return undefined;
@@ -132,11 +160,15 @@ export class TickRunner {
       text,
       // The run stays, so that another process takes it over.
       interruptedRecord: { ...record, run: { ...run, attempt: run.attempt - 1 }, ...next },
+      ...(run.deadline !== undefined && { mergeableStart: run }),
       getSettledRecord: (ended, outcome) => ({ settled: tick, last: { tick, since, ended, outcome }, ...next }),
       throttle: this.job.throttles.ends,
       callback: () => {
         if (hasUnsettledRun(record)) this.#publishTick('takenOver', tick);
-        reportUnrunTicks(record, tick, this.job.definition.schedule, (...event) => this.#publishTick(...event));
+        // The tick of a late run has run, and that run has reported the ticks before it.
+        const reported =
+          lateRun?.tick === undefined ? record : { ...record, settled: Math.max(lateRun.tick, record.settled ?? 0) };
+        reportUnrunTicks(reported, tick, this.job.definition.schedule, (...event) => this.#publishTick(...event));
         return runInContext(() => runJobCallback(this.job, lease, tick, work));
       },
     };
