@@ -2,6 +2,7 @@ import type { EventEmitter } from 'node:events';
 import type { Driver, QueryRunner } from 'typeorm';
 import { intercept, type Method } from '../../../core/util/intercept.js';
 import { getFields } from '../../check/result-rows.js';
+import { checkInternals } from '../../transaction/client/internals.js';
 
 /** The SQLSTATE with which PostgreSQL closes a connection after `idle_in_transaction_session_timeout`. */
 const IDLE_IN_TRANSACTION_TIMEOUT = '25P03';
@@ -24,6 +25,13 @@ const shutdowns = new WeakMap<Driver, Shutdown>();
 export function watchShutdown(driver: Driver): Shutdown {
   const known = shutdowns.get(driver);
   if (known) return known;
+
+  checkInternals(
+    'TypeORM',
+    driver,
+    ['disconnect'],
+    'half of a transaction can commit when the DataSource is destroyed',
+  );
   const shutdown: Shutdown = { isRunning: false, connections: [] };
   shutdowns.set(driver, shutdown);
   intercept(driver, 'disconnect', async (args, disconnect) => {

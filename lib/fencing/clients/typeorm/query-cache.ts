@@ -1,10 +1,12 @@
 import type { DataSource, QueryRunner } from 'typeorm';
 import { intercept, type Interceptor } from '../../../core/util/intercept.js';
+import { checkInternals } from '../../transaction/client/internals.js';
 import { findTransactionScope } from './current-transaction.js';
 import { getDataSource } from './data-source.js';
 import { QueryMonitor } from './query.monitor.js';
 
 const TARGET = /^(?:INSERT INTO|UPDATE|DELETE FROM) ([^ (]+)/;
+const CACHE_METHODS = ['queryResultCache.getFromCache', 'queryResultCache.storeInCache'];
 
 /** Whether the SQL changes the table in which TypeORM stores the results of cached reads. */
 export function writesQueryCache(sql: string, { options: { cache }, driver }: DataSource): boolean {
@@ -13,8 +15,13 @@ export function writesQueryCache(sql: string, { options: { cache }, driver }: Da
 }
 
 /** A cached result is older than the lock, and a result from inside a transaction may be rolled back. */
-export function bypassQueryCache({ queryResultCache: cache }: DataSource): void {
+export function bypassQueryCache(source: DataSource): void {
+  const consequence = 'a transaction can read a stale result from the cache, or store one that is rolled back';
+  if (source.options.cache) checkInternals('TypeORM', source, CACHE_METHODS, consequence);
+
+  const cache = source.queryResultCache;
   if (!cache) return;
+
   const skipInTransaction: Interceptor = (args, proceed) => {
     const runner = Object(args.at(-1)) as QueryRunner;
     const unit = findTransactionScope(getDataSource(runner))?.unit;

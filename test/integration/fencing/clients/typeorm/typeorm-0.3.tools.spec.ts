@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import type { DataSource, EntityManager } from 'typeorm';
 import { fencedTransaction } from '../../../../../lib/backends/typeorm/index.js';
+import { captureWarnings } from '../../../../support/capture-warnings.js';
 import { useBank } from '../../../../support/fencing/bank.fixture.js';
 import { createLocker } from '../../../../support/fencing/leases.fixture.js';
 import { requireTool, useOldTypeOrm } from '../../../../support/fencing/typeorm-0.3.fixture.js';
@@ -10,6 +11,18 @@ const open = useOldTypeOrm();
 const decline = () => Promise.reject(new Error('declined'));
 const run = (source: DataSource, work: (manager: EntityManager) => Promise<unknown>, joinRepositories = true) =>
   createLocker().using('key', (lease) => fencedTransaction(source, lease, { joinRepositories }, work));
+
+describe('the internals of TypeORM 0.3', () => {
+  const bank = useBank('postgres');
+  const warnings = captureWarnings();
+
+  it('cause no warning in a joined transaction with a query cache', async () => {
+    const source = await open({ type: 'postgres', url: bank.url, cache: true });
+    await run(source, () => source.query(WITHDRAW));
+    expect(warnings).toEqual([]);
+    expect(await bank.balances()).toEqual([99, 99, 99]);
+  });
+});
 
 describe('@avallone-io/rls', () => {
   const bank = useBank('postgres');

@@ -1,0 +1,35 @@
+// Imitates a future TypeORM by renaming one member in its source while it loads. Runs two joined transactions, and prints
+// the warnings.
+import Module, { createRequire } from 'node:module';
+import { Locker, memory } from 'nestjs-locked';
+
+const [url, member] = process.argv.slice(2);
+
+const compile = Module.prototype._compile;
+Module.prototype._compile = function (source, file, ...rest) {
+  const isRenamed = member !== undefined && /node_modules[\\/]typeorm[\\/]/.test(file);
+  const code = isRenamed ? source.replaceAll(new RegExp(`\\b${member}\\b`, 'g'), `${member}Renamed`) : source;
+  return compile.call(this, code, file, ...rest);
+};
+
+const { DataSource, EntitySchema } = createRequire(import.meta.url)('typeorm');
+const { fencedTransaction } = await import('nestjs-locked/typeorm');
+process.on('warning', ({ id, message }) => console.log(`${id}: ${message}`));
+
+const Account = new EntitySchema({
+  name: 'accounts',
+  columns: { id: { type: 'int', primary: true }, balance: { type: 'int' } },
+});
+const source = await new DataSource({ type: 'postgres', url, entities: [Account], cache: true }).initialize();
+const locker = new Locker(memory());
+
+for (const id of [1, 2]) {
+  await locker.using('accounts', (lease) =>
+    fencedTransaction(source, lease, { joinRepositories: true }, () =>
+      source.manager.save(Account, { id, balance: 99 }),
+    ),
+  );
+}
+
+await locker.close();
+await source.destroy();
