@@ -32,6 +32,8 @@ export interface MemoryOptions {
   readonly clock?: Clock | undefined;
 }
 
+const singleProcessBackends = new WeakSet<LockBackend>();
+
 /**
  * Creates a backend that keeps locks in the memory of this process. It does not lock across processes, so use it for
  * tests, for development, and for applications that run as a single process.
@@ -49,7 +51,15 @@ export function memory(options: MemoryOptions = {}): LockBackend {
   if (clock !== undefined && typeof (clock as Clock | null)?.mono !== 'function')
     throw new LockOptionsError('clock', 'must be a Clock: an object with mono(), wall() and setTimer().');
   if (!singleProcess) checkEnvironment();
-  return new MemoryBackend(clock);
+
+  const backend = new MemoryBackend(clock);
+  if (singleProcess) singleProcessBackends.add(backend);
+  return backend;
+}
+
+/** Whether the application has confirmed, with the options of this backend, that it runs as a single process. */
+export function isSingleProcess(backend: LockBackend): boolean {
+  return singleProcessBackends.has(backend);
 }
 
 interface Entry {

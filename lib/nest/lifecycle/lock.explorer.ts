@@ -27,6 +27,7 @@ import { checkPreset } from './startup/preset.check.js';
 import { StartupWarnings } from './startup/startup.warnings.js';
 import { addFallbackErrorHandling } from '../invocation/error-handling.js';
 import { returnsPromise } from '../results/declared-result.js';
+import { runsCronJobs } from '../schedule/method.schedule.js';
 import { DEFAULT_BACKEND } from '../metadata/default-backend.js';
 import { getLocker, LockService, getTransactionRunner } from '../service/lock.service.js';
 import { ApplicationTransactionRunner } from '../service/lock.transactions.js';
@@ -47,10 +48,14 @@ export class LockExplorer implements OnModuleInit {
     private readonly locks: LockService,
     private readonly transactions: ApplicationTransactionRunner,
   ) {
+    const wrappers = this.#getWrappers();
+    checkScopeInternal(wrappers);
+
     // This cannot wait until onModuleInit(): by then NestJS has already read the filters of gateways and message
     // handlers.
-    for (const { metatype } of this.#getWrappers())
+    for (const { metatype } of wrappers) {
       if (hasMessageHandlers(metatype)) addFallbackErrorHandling(metatype);
+    }
   }
 
   /** @throws LockOptionsError or LockUsageError if a locked method is misconfigured. The message names the method. */
@@ -63,6 +68,7 @@ export class LockExplorer implements OnModuleInit {
     const defaultLockers = services.map(({ instance }) => getDefaultLocker(instance));
     const isUnambiguous = new Set(defaultLockers).size === 1;
     const graphqlOptions: unknown = wrappers.find(({ token }) => token === GRAPHQL_OPTIONS)?.instance;
+    const hasCronJobs = runsCronJobs(wrappers);
     const warnings = new StartupWarnings();
     this.transactions.discover(wrappers.map(({ instance }): unknown => instance));
     for (const wrapper of wrappers) {
@@ -77,7 +83,7 @@ export class LockExplorer implements OnModuleInit {
         if (locker) {
           checkMode(member, locker);
           warnings.checkMinHold(member, locker);
-          warnings.checkCron(member, locker);
+          if (hasCronJobs) warnings.checkCron(member, prototype as object, locker);
         }
         if (!locker && locks !== undefined) warnings.addReplacedService(member, locks);
         warnings.checkParameters(member, prototype as object);
@@ -89,7 +95,7 @@ export class LockExplorer implements OnModuleInit {
         });
       }
       for (const name of findUnlockedOverrides(prototype)) warnings.addUnlockedOverride(name);
-      warnings.checkInterceptors(prototype);
+      warnings.checkInterceptors(target);
     }
     warnings.log();
     await checkCaches(wrappers);
@@ -110,6 +116,20 @@ export class LockExplorer implements OnModuleInit {
     if (!Object.isExtensible(instance)) throw new LockUsageError(formatBindError(name, 'is frozen'));
     bindLockService(instance, this.locks);
   }
+}
+
+/**
+ * Several lifecycle hooks ask a provider whether it is request-scoped, and none can work without the answer.
+ *
+ * @throws LockUsageError if NestJS no longer has that method, which is not public API
+ */
+function checkScopeInternal(wrappers: readonly { readonly isDependencyTreeStatic?: unknown }[]): void {
+  if (wrappers.every((wrapper) => typeof wrapper.isDependencyTreeStatic === 'function')) return;
+  throw new LockUsageError(
+    'nestjs-locked relies on `InstanceWrapper.isDependencyTreeStatic`, which the installed version of NestJS does not ' +
+      'have, so it cannot tell singletons from request-scoped providers. Update nestjs-locked, or use an earlier ' +
+      'version of NestJS.',
+  );
 }
 
 /**

@@ -1,3 +1,4 @@
+import type { DiscoveryService } from '@nestjs/core';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { every, type Schedule } from '../../core/recipes/once/schedule.js';
 import { createCronSchedule, createOneTimeSchedule } from './cron.schedule.js';
@@ -12,9 +13,15 @@ const TYPE = 'SCHEDULER_TYPE';
 const CRON_TYPE = 1;
 const TIMEOUT_TYPE = 2;
 
+/** Injection token of the ScheduleModule options. Early versions of the module have no options. */
+const SCHEDULE_MODULE_OPTIONS = 'SCHEDULE_MODULE_OPTIONS';
+/** The name of the provider that finds the decorated methods. */
+const EXPLORER = 'ScheduleExplorer';
+
 interface CronOptions extends CronZone {
   /** A cron expression, or a single point in time as a `Date` or a Luxon `DateTime`. */
   readonly cronTime: string | { valueOf(): unknown };
+  readonly disabled?: boolean;
 }
 
 /** The arguments of a method's `@Cron` or `@Interval`. */
@@ -36,6 +43,19 @@ export function getDeclaredTimer(method: object): DeclaredTimer | undefined {
   const isReplaced = type === TIMEOUT_TYPE;
   if (cron && (!interval || type === CRON_TYPE)) return { kind: 'cron', name, isReplaced, options: cron };
   return interval && { kind: 'interval', name, isReplaced, options: interval };
+}
+
+/** Whether the method has a `@Cron` that a ScheduleModule starts by itself. */
+export function hasActiveCron(method: object): boolean {
+  const timer = getDeclaredTimer(method);
+  return timer?.kind === 'cron' && !timer.isReplaced && !timer.options.disabled;
+}
+
+/** Whether the application has a ScheduleModule whose options do not turn the cron jobs off. */
+export function runsCronJobs(providers: ReturnType<DiscoveryService['getProviders']>): boolean {
+  const options = providers.filter(({ token }) => token === SCHEDULE_MODULE_OPTIONS);
+  if (options.length === 0) return providers.some(({ name }) => name === EXPLORER);
+  return options.some(({ instance }) => (Object(instance) as { readonly cronJobs?: boolean }).cronJobs);
 }
 
 const schedules = new WeakMap<object, Schedule>();

@@ -1,20 +1,38 @@
 // The startup warns about a lock decorator that does not do what its author probably expects.
 
 import { jest } from '@jest/globals';
-import { applyDecorators, Controller, Get, Injectable, Logger, SetMetadata, type Type } from '@nestjs/common';
-import { Cron, Interval, Timeout } from '@nestjs/schedule';
-import { Locked, UseLock } from 'nestjs-locked';
+import {
+  applyDecorators,
+  Controller,
+  Get,
+  Inject,
+  Injectable,
+  Logger,
+  type ModuleMetadata,
+  Optional,
+  SetMetadata,
+  type Type,
+  UseGuards,
+  UsePipes,
+} from '@nestjs/common';
+import { ExternalContextCreator } from '@nestjs/core';
+import { Cron, Interval, ScheduleModule, Timeout } from '@nestjs/schedule';
+import { Leader, Locked, type LockModuleOptions, memory, UseLock } from 'nestjs-locked';
 import { captureWarnings } from '../../support/capture-warnings.js';
 import { boot, callWhileHeldAndFree } from '../../support/nest/application.js';
 
 const processWarnings = captureWarnings();
 
 /** Starts a strict application, and returns what it has logged about its methods. */
-async function getStartupWarnings(...providers: Type[]): Promise<string[]> {
+async function getStartupWarnings(
+  providers: Type[],
+  backends: Pick<LockModuleOptions, 'backend' | 'backends'> = { backend: 'memory:' },
+  imports: ModuleMetadata['imports'] = [ScheduleModule.forRoot()],
+): Promise<string[]> {
   const spy = jest.spyOn(Logger.prototype, 'warn').mockImplementation(() => undefined);
   try {
     const presets = { patient: { wait: '1m' }, long: { lease: '1m' } } as const;
-    const app = await boot({ providers }, { backend: 'memory:', strict: true, wait: '5s', presets });
+    const app = await boot({ imports, providers }, { ...backends, strict: true, wait: '5s', presets });
     await app.close();
     return spy.mock.calls.map(([message]) => String(message)).filter((message) => message.startsWith('These'));
   } finally {
@@ -42,9 +60,10 @@ describe('@Cron with a plain @Locked', () => {
     ['@Locked on top', [nightly, Locked('job')]],
     ["onBusy: 'skip', which waits first", [Locked('job', { onBusy: 'skip' }), nightly]],
     ['a preset without `wait`', [Locked('job', { preset: 'long' }), nightly]],
+    ['`disabled: false`', [Locked('job'), Cron('0 3 * * *', { disabled: false })]],
     ['a `minHold` that ends within the wait', [Locked('job', { minHold: '1s', onBusy: 'skip' }), nightly]],
   ])('causes one warning with %s', async (_, decorators) => {
-    expect(await getStartupWarnings(defineWorker(...decorators))).toEqual([
+    expect(await getStartupWarnings([defineWorker(...decorators)])).toEqual([
       expect.stringMatching(/every instance runs them.*: Worker\.run\. .*`once: 'tick'`/),
     ]);
   });
@@ -56,9 +75,68 @@ describe('@Cron with a plain @Locked', () => {
     ['a `minHold` that outlasts the wait', [Locked('job', { minHold: '1m', onBusy: 'skip' }), nightly]],
     ['permits', [Locked('job', { permits: 2 }), nightly]],
     ['a @Timeout that replaces the schedule', [Locked('job'), nightly, Timeout(1_000)]],
+    ['`disabled: true`', [Locked('job'), Cron('0 3 * * *', { disabled: true })]],
     ['@Interval instead', [Locked('job'), Interval(1_000)]],
   ])('causes no warning with %s', async (_, decorators) => {
-    expect(await getStartupWarnings(defineWorker(...decorators))).toEqual([]);
+    expect(await getStartupWarnings([defineWorker(...decorators)])).toEqual([]);
+  });
+
+  it.each([
+    ['the option', memory({ singleProcess: true })],
+    ['the URL', 'memory:?singleProcess=true'],
+  ])('causes no warning if %s of its backend declares a single process', async (_, backend) => {
+    expect(await getStartupWarnings([defineWorker(Locked('job'), nightly)], { backend })).toEqual([]);
+  });
+
+  it('follows the backend that the method names', async () => {
+    const Worker = defineWorker(Locked('job', { backend: 'other' }), nightly);
+    const [single, shared] = ['memory:?singleProcess=true', 'memory:'];
+
+    expect(await getStartupWarnings([Worker], { backends: { default: shared, other: single } })).toEqual([]);
+    expect(await getStartupWarnings([Worker], { backends: { default: single, other: shared } })).toHaveLength(1);
+  });
+
+  it.each([
+    ['no ScheduleModule', [], 0],
+    ['`cronJobs: false`', [ScheduleModule.forRoot({ cronJobs: false })], 0],
+    ['`intervals: false`', [ScheduleModule.forRoot({ intervals: false })], 1],
+  ])('causes a warning only where cron jobs run: %s', async (_, imports, count) => {
+    expect(
+      await getStartupWarnings([defineWorker(Locked('job'), nightly)], { backend: 'memory:' }, imports),
+    ).toHaveLength(count);
+  });
+
+  it('follows the override in a subclass', async () => {
+    class Worker {
+      @nightly
+      @Locked('job')
+      run(): Promise<void> {
+        return Promise.resolve();
+      }
+    }
+    class Inheriting extends Worker {}
+    class Extending extends Worker {
+      @nightly
+      override run(): Promise<void> {
+        return super.run();
+      }
+    }
+    class Unscheduled extends Worker {
+      override run(): Promise<void> {
+        return super.run();
+      }
+    }
+    class Corrected extends Worker {
+      @nightly
+      @Locked('other', { once: 'tick' })
+      override run(): Promise<void> {
+        return Promise.resolve();
+      }
+    }
+
+    expect(await getStartupWarnings([Inheriting, Extending, Unscheduled, Corrected])).toEqual([
+      expect.stringContaining(': Inheriting.run, Extending.run. '),
+    ]);
   });
 });
 
@@ -79,7 +157,7 @@ describe('@UseLock where no interceptor runs', () => {
     ['the class of an SQS handler', lockClass(defineWorker(sqsMessageHandler))],
     ['a service class', lockClass(defineWorker())],
   ])('causes one warning on %s', async (_, type) => {
-    expect(await getStartupWarnings(type)).toEqual([
+    expect(await getStartupWarnings([type])).toEqual([
       expect.stringMatching(/run without the lock of their @UseLock.*: Worker\.run\. .*@Locked/),
     ]);
     expect(processWarnings).toHaveLength(1);
@@ -99,7 +177,72 @@ describe('@UseLock where no interceptor runs', () => {
       }
     }
     const subscriber = lockClass(defineWorker(SetMetadata('listeners', ['order'])));
-    expect(await getStartupWarnings(Orders, subscriber)).toEqual([]);
+    expect(await getStartupWarnings([Orders, subscriber])).toEqual([]);
+  });
+
+  it('causes one warning on a class that has only the metadata of TypeScript, NestJS and this package', async () => {
+    @Controller()
+    @Injectable()
+    @useLock
+    @UseGuards({ canActivate: () => true })
+    @UsePipes({ transform: (value: unknown) => value })
+    class Worker {
+      @Optional()
+      @Inject('missing')
+      readonly client: unknown;
+
+      constructor(@Optional() @Inject('missing') readonly options: unknown) {}
+
+      @Leader('worker')
+      run(): Promise<void> {
+        return Promise.resolve();
+      }
+    }
+
+    expect(await getStartupWarnings([Worker])).toEqual([expect.stringContaining(': Worker.run. ')]);
+  });
+
+  // These imitate a package that marks its handlers, and calls them through the interceptors of NestJS.
+  describe.each<[string, (type: Type, name: string) => void]>([
+    ['the class', (type, name) => Reflect.defineMetadata('handlers', [name], type)],
+    ['the prototype', (type, name) => Reflect.defineMetadata(Symbol('handlers'), [name], type.prototype as object)],
+    ['the property', (type, name) => Reflect.defineMetadata('handler', true, type.prototype as object, name)],
+    ["the class's property", (type, name) => Reflect.defineMetadata('handler', true, type, name)],
+  ])('with a handler that another package marks on %s', (_, mark) => {
+    function defineSubscriber(name: string) {
+      @Injectable()
+      class Base {
+        readonly arrow = (): string => this.method();
+
+        method(): string {
+          return 'done';
+        }
+      }
+      mark(Base, name);
+
+      @Injectable()
+      @UseLock(() => 'order', { wait: 0 })
+      class Subscriber extends Base {}
+      return Subscriber;
+    }
+
+    it.each(['method', 'arrow'] as const)('locks the %s, and causes no warning', async (name) => {
+      const Subscriber = defineSubscriber(name);
+      expect(await getStartupWarnings([Subscriber])).toEqual([]);
+
+      const app = await boot({ providers: [Subscriber] });
+      const subscriber = app.get(Subscriber);
+      const handler = app.get(ExternalContextCreator).create(subscriber, subscriber[name], name);
+      const results = await callWhileHeldAndFree(app, 'order', handler);
+      await app.close();
+      expect(results).toEqual(['LOCK_BUSY', 'done']);
+    });
+
+    it('still causes a warning for an SQS handler', async () => {
+      const Worker = lockClass(defineWorker(sqsMessageHandler));
+      mark(Worker, 'run');
+      expect(await getStartupWarnings([Worker])).toEqual([expect.stringContaining(': Worker.run. ')]);
+    });
   });
 
   it('is cured by @Locked', async () => {

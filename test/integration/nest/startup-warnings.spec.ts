@@ -1,5 +1,6 @@
 import { jest } from '@jest/globals';
 import { Injectable, Logger, Module, Scope, type Type } from '@nestjs/common';
+import { DiscoveryService } from '@nestjs/core';
 import { Cron, CronExpression, Interval } from '@nestjs/schedule';
 import { Test } from '@nestjs/testing';
 import { Locked, LockModule, type LockModuleOptions, LockService, memory } from 'nestjs-locked';
@@ -250,4 +251,17 @@ describe('a @Locked method that is called inside an open transaction', () => {
     transactions.isOpen = false;
     await app.close();
   });
+});
+
+// NestJS itself needs the method, so this imitation hides it only from the users of DiscoveryService.
+it('fails the startup with a clear error if NestJS has no `isDependencyTreeStatic`', async () => {
+  const getProviders = Reflect.get(DiscoveryService.prototype, 'getProviders');
+  jest.spyOn(DiscoveryService.prototype, 'getProviders').mockImplementation(function (this: DiscoveryService) {
+    const hidden = { isDependencyTreeStatic: { value: undefined } };
+    return getProviders.call(this).map((wrapper) => Object.create(wrapper, hidden) as typeof wrapper);
+  });
+
+  await expect(boot(Orders)).rejects.toThrow(
+    /relies on `InstanceWrapper\.isDependencyTreeStatic`.* Update nestjs-locked/,
+  );
 });

@@ -1,13 +1,15 @@
+import { isSingleProcess } from '../../../backends/memory/memory.backend.js';
 import type { Locker } from '../../../core/locker.js';
 import type { WarningId } from '../../../core/warnings/warning-catalogue.js';
 import { LockInterceptor } from '../../invocation/lock.interceptor.js';
 import { CONTRACT_HANDLER_FIX, listContractRoutes, listInterceptors } from '../../metadata/contract-handler.js';
 import { isGrpcStreamMethod, isSqsHandler, sendsOwnResponse } from '../../metadata/handler.kind.js';
-import { getLockedMethods, type LockedMember } from '../../metadata/lock.metadata.js';
+import { mayHaveHandlers } from '../../metadata/handler.marks.js';
+import { getLockedMethods, type LockedMember, mayCallSuper } from '../../metadata/lock.metadata.js';
 import { withDecoratorContext } from '../../decorators/option-errors.js';
 import { receivesObservable } from '../../results/declared-result.js';
 import { describeReplacement } from '../../service/lock.service.js';
-import { getDeclaredTimer, getShortestInterval } from '../../schedule/method.schedule.js';
+import { getShortestInterval, hasActiveCron } from '../../schedule/method.schedule.js';
 import { logWarning } from '../../service/log-warning.js';
 
 /**
@@ -56,23 +58,25 @@ export class StartupWarnings {
   }
 
   /** Records a `@Cron` method that waits until another instance has run the same tick, and then runs it again. */
-  checkCron({ name, method, rule }: LockedMember, locker: Locker): void {
-    const timer = getDeclaredTimer(method);
-    if (timer?.kind !== 'cron' || timer.isReplaced) return;
+  checkCron({ name, property, method, rule }: LockedMember, prototype: object, locker: Locker): void {
+    if (!hasActiveCron(method) || isSingleProcess(locker.backend)) return;
     if (rule.job || rule.mode !== 'exclusive' || rule.setsWait(locker)) return;
+
+    // An override has its own schedule, and takes this lock only if it calls the base method.
+    const current = Object(Reflect.get(prototype, property)) as object;
+    if (current !== method && !(hasActiveCron(current) && mayCallSuper(current, property))) return;
 
     const { waitMs, minHoldMs } = rule.getSettings(locker);
     if (waitMs > minHoldMs) this.#repeatedCronJobs.add(name);
   }
 
-  /**
-   * Records `@UseLock` on an SQS handler, or on a class without handlers. Any metadata may mark the handler of a package
-   * that does run interceptors.
-   */
-  checkInterceptors(prototype: unknown): void {
+  /** Records `@UseLock` on an SQS handler, or on a class without handlers. */
+  checkInterceptors(instance: object): void {
+    const prototype = Object.getPrototypeOf(instance) as object;
     const members = [...getLockedMethods(prototype)].filter(({ rule }) => rule.decorator === '@UseLock');
-    const hasHandlers = members.some(({ method }) => Reflect.getMetadataKeys(method).length > 0);
+    if (members.length === 0) return;
 
+    const hasHandlers = mayHaveHandlers(instance);
     for (const { name, method } of members) {
       if (!hasHandlers || isSqsHandler(method)) this.#withoutInterceptors.add(name);
     }
