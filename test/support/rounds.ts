@@ -68,6 +68,8 @@ const ROUNDS = {
   saleFaults: [1, 2],
   /** BullMQ workers that shut down while their queue still has jobs, per order of module imports. */
   closedWorkers: [1, 10],
+  /** Random module graphs that are started and closed. */
+  moduleGraphs: [150, 1_000],
 } as const;
 
 /** Whether this is the full run: `npm run test:all`, or any run with LOCKED_ALL_ROUNDS=1. */

@@ -43,6 +43,8 @@ const GRAPHQL_OPTIONS = 'GqlModuleOptions';
  */
 @Injectable()
 export class LockExplorer implements OnModuleInit {
+  #isPrepared = false;
+
   constructor(
     private readonly discovery: DiscoveryService,
     private readonly locks: LockService,
@@ -58,25 +60,42 @@ export class LockExplorer implements OnModuleInit {
     }
   }
 
+  /**
+   * Does what a locked call depends on. ApplicationLocksModule calls this first, because the hooks of other modules can
+   * precede those of LockModule.
+   *
+   * @throws LockUsageError if an instance cannot be bound
+   */
+  prepare(): void {
+    if (this.#isPrepared) return;
+    this.#isPrepared = true;
+
+    separateEventHandlers(this.discovery);
+    const instances = this.#getWrappers().map(({ instance }): unknown => instance);
+    this.transactions.discover(instances);
+
+    // If several LockModules have different default Lockers, the right one for an instance is ambiguous.
+    if (new Set(this.#getDefaultLockers()).size !== 1) return;
+    for (const instance of instances) {
+      if (typeof instance !== 'object' || instance === null) continue;
+      for (const member of getLockedMethods(Object.getPrototypeOf(instance))) this.#bind(instance, member);
+    }
+  }
+
   /** @throws LockOptionsError or LockUsageError if a locked method is misconfigured. The message names the method. */
   async onModuleInit(): Promise<void> {
-    separateEventHandlers(this.discovery);
+    this.prepare();
+
     const wrappers = this.#getWrappers();
-    // If several LockModules have different default Lockers, the right one for an instance is ambiguous, so nothing is
-    // bound.
-    const services = wrappers.filter(({ token }) => token === LockService);
-    const defaultLockers = services.map(({ instance }) => getDefaultLocker(instance));
-    const isUnambiguous = new Set(defaultLockers).size === 1;
+    const defaultLockers = this.#getDefaultLockers();
     const graphqlOptions: unknown = wrappers.find(({ token }) => token === GRAPHQL_OPTIONS)?.instance;
     const hasCronJobs = runsCronJobs(wrappers);
     const warnings = new StartupWarnings();
-    this.transactions.discover(wrappers.map(({ instance }): unknown => instance));
     for (const wrapper of wrappers) {
       const target: unknown = wrapper.instance;
       if (typeof target !== 'object' || target === null) continue;
       const prototype: unknown = Object.getPrototypeOf(target);
       for (const member of getLockedMethods(prototype)) {
-        if (isUnambiguous) this.#bind(target, member);
         const locks = getBoundLockService(target);
         const locker = getLocker(locks, member.rule.backendName, member.name);
         checkPreset(member, prototype as object, locks === undefined ? defaultLockers : [locker], warnings);
@@ -103,6 +122,11 @@ export class LockExplorer implements OnModuleInit {
 
   #getWrappers(): ReturnType<DiscoveryService['getProviders']> {
     return [...this.discovery.getProviders(), ...this.discovery.getControllers()];
+  }
+
+  #getDefaultLockers(): (Locker | undefined)[] {
+    const services = this.#getWrappers().filter(({ token }) => token === LockService);
+    return services.map(({ instance }) => getDefaultLocker(instance));
   }
 
   #bind(instance: object, { name }: LockedMember): void {

@@ -21,6 +21,16 @@ export function listDependencies(dependent: ProviderWrapper): ProviderWrapper[] 
   return listTokens(dependent).flatMap((token) => findProvider(host, token as InjectionToken) ?? []);
 }
 
+/** Returns the providers that this one depends on, directly or through others. */
+export function listAllDependencies(dependent: ProviderWrapper): ProviderWrapper[] {
+  const found = new Set(listDependencies(dependent));
+  // The loop also visits the entries that it adds.
+  for (const provider of found) {
+    for (const dependency of listDependencies(provider)) found.add(dependency);
+  }
+  return [...found];
+}
+
 /** NestJS does not wait for a provider that uses `forwardRef()`, but injects its unfinished instance. */
 export function usesForwardRef(provider: ProviderWrapper): boolean {
   return listTokens(provider).some((token) => isObject(token) && 'forwardRef' in token);

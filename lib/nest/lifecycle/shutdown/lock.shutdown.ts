@@ -1,9 +1,6 @@
 import type { BeforeApplicationShutdown, OnApplicationShutdown } from '@nestjs/common';
-import type { ModulesContainer } from '@nestjs/core';
-import { ApplicationLocksModule } from '../application-locks.module.js';
 import type { ShutdownOptions } from '../../service/lock.options.js';
 import type { Lockers } from '../../service/lock.service.js';
-import { closeSiblingImportsLast } from '../module-order.js';
 import { NESTJS } from '../nestjs-version.js';
 import { ShutdownBudget } from './shutdown.budget.js';
 import type { ShutdownSequence } from './shutdown.sequence.js';
@@ -13,13 +10,9 @@ export class LockShutdown implements BeforeApplicationShutdown, OnApplicationShu
   constructor(
     private readonly lockers: Lockers,
     private readonly shutdown: ShutdownSequence,
-    modules: ModulesContainer,
     options: ShutdownOptions | undefined,
   ) {
     for (const locker of lockers.values()) shutdown.add(locker, new ShutdownBudget(options));
-    // The module that provides a borrowed connection must not close it before the locks are released.
-    if (NESTJS.shutsDownInReverse && [...lockers.values()].some(({ backend }) => !backend.ownsConnections))
-      closeSiblingImportsLast(modules, ApplicationLocksModule);
   }
 
   beforeApplicationShutdown(): void {

@@ -1,0 +1,32 @@
+import type { InjectionToken } from '@nestjs/common';
+import type { ModulesContainer } from '@nestjs/core';
+import { ApplicationLocksModule } from '../lifecycle/application-locks.module.js';
+import { closeSiblingImportsLast, startAfter } from '../lifecycle/module-order.js';
+import { NESTJS } from '../lifecycle/nestjs-version.js';
+import type { Lockers } from '../service/lock.service.js';
+import { LOCKERS } from '../service/open-lockers.js';
+import { listAllDependencies } from './provider-graph.js';
+
+/**
+ * If a backend borrows a client, makes the client's module shut down after the LockModule of these Lockers. It could
+ * otherwise close the client before the locks are released. That module is either listed in the `imports` of
+ * `forRootAsync()`, or it is global and the options inject from it.
+ */
+export function closeClientModulesLast(
+  modules: ModulesContainer,
+  lockers: Lockers,
+  optionsToken: InjectionToken,
+): void {
+  const borrowsClient = [...lockers.values()].some(({ backend }) => !backend.ownsConnections);
+  if (!borrowsClient || !NESTJS.shutsDownInReverse) return;
+
+  closeSiblingImportsLast(modules, ApplicationLocksModule);
+
+  const lockModule = [...modules.values()].find(({ providers }) => providers.get(LOCKERS)?.instance === lockers);
+  const options = lockModule?.providers.get(optionsToken);
+  if (!lockModule || !options) return;
+
+  const hosts = listAllDependencies(options).flatMap(({ host }) => host ?? []);
+  const globalModules = hosts.filter((host) => host.isGlobal && host !== lockModule);
+  startAfter(lockModule, globalModules);
+}
