@@ -8,7 +8,8 @@
  * @property {boolean} [isDefault] whether `npm test` has it
  * @property {string[]} [needs] what it adds to the `needs` of the projects that list it
  * @property {number} [node] the oldest version of Node on which Jest can load it
- * @property {Record<string, number>} [packages] major versions that replace or add to those of package.json, in a temporary copy
+ * @property {Record<string, number | string>} [packages] major or minor versions that replace or add to those of package.json, in a temporary copy
+ * @property {boolean} [keepsOtherPackages] whether the NestJS packages that `packages` does not list keep their version
  * @property {string} [project] a project that tests it even if it is not selected
  * @property {string[]} [specs] the paths that `--only` runs, as regular expressions
  * @property {string} [tests] a regular expression for the names of its tests, if those specs also test other clients
@@ -32,6 +33,22 @@ const CLIENT_SPECS = [
 /** @satisfies {Record<string, Version>} */
 export const VERSIONS = {
   'nestjs-12': { title: 'NestJS 12', group: 'nestjs', isDefault: true },
+  /** The last version that orders the hooks of modules by their distance alone. */
+  'nestjs-12.7': {
+    title: 'NestJS 12.7',
+    group: 'nestjs',
+    specs: [
+      'test/integration/nest/(module-graphs|module-order|lazy-modules|leader|cqrs-shutdown)',
+      'test/integration/monitoring/lifecycle',
+    ],
+    packages: {
+      '@nestjs/common': '12.7',
+      '@nestjs/core': '12.7',
+      '@nestjs/platform-express': '12.7',
+      '@nestjs/testing': '12.7',
+    },
+    keepsOtherPackages: true,
+  },
   'nestjs-11': {
     title: 'NestJS 11',
     group: 'nestjs',

@@ -57,6 +57,7 @@ jobs:
       fail-fast: false
       matrix:
         arguments:
+          - --all --only nestjs-12.7
           - --all --only nestjs-11
           - --all --with nestjs-11,kafka test/faults/messages/
           - --all --only nestjs-10

@@ -12,7 +12,8 @@ const DATABASES = VERSION_NAMES.filter((name) => VERSIONS[name].group === 'datab
 
 /** Repeats a test command in a temporary copy that has the `packages` of a version. Returns the exit code. */
 export function testInCopy(name, args) {
-  const listReplacements = (_folder, manifest) => listDowngrades(manifest, VERSIONS[name].packages);
+  const { packages, keepsOtherPackages } = VERSIONS[name];
+  const listReplacements = (_folder, manifest) => listDowngrades(manifest, packages, { keepsOtherPackages });
   return testWithPackages({ name, args, folders: ['.'], listReplacements });
 }
 

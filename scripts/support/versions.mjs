@@ -36,11 +36,11 @@ export function selectVersions(selection = '', nodeMajor = Number.parseInt(proce
 
 /** Returns the one of these versions whose `packages` differ from the installed ones, if there is one. */
 export function findUninstalled(names) {
-  const isInstalled = ([name, major]) => {
+  const isInstalled = ([name, wanted]) => {
     const manifest = join(ROOT, 'node_modules', name, 'package.json');
     if (!existsSync(manifest)) return false;
     const { version } = JSON.parse(readFileSync(manifest, 'utf8'));
-    return Number.parseInt(version) === major;
+    return version.startsWith(`${wanted}.`);
   };
   return names.find((name) => !Object.entries(VERSIONS[name].packages ?? {}).every(isInstalled));
 }
