@@ -9,6 +9,9 @@ const IMPORTS = /^import (?!type )[^;]*'(?<module>[^']+)';$/gm;
 
 /** Whether a program needs neither a server nor a package that is not installed. */
 export function canRun({ source, snippet }: Program): boolean {
+  // It would listen on a port, and its AppModule may need a server.
+  if (snippet.file === 'src/main.ts') return false;
+
   const modules = [...source.matchAll(IMPORTS)].map(({ groups }) => groups?.['module'] ?? '');
   return !SERVERS.test(snippet.code) && modules.every((module) => findTypeStub(module) === undefined);
 }
