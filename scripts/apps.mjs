@@ -8,6 +8,7 @@ import pMap from 'p-map';
 import { Application, createRepository } from './apps/application.mjs';
 import { APPLICATIONS } from './apps/applications.mjs';
 import { NxApplication } from './apps/nx-application.mjs';
+import { listQuickStartSteps } from './apps/quick-start.mjs';
 import { ShopApplication } from './apps/shop-application.mjs';
 import { buildForTests } from './support/build.mjs';
 import { parsePackOutput } from './support/pack-output.mjs';
@@ -44,42 +45,56 @@ function createApplication(folder, recipe) {
   return new Application(folder, recipe);
 }
 
-function createCheck(name, folder, sources, redis) {
-  const recipe = APPLICATIONS[name];
-  const application = createApplication(join(folder, name, 'app'), recipe);
-  const steps = {
+function listSteps(folder, recipe, sources, redisUrl) {
+  const application = createApplication(folder, recipe);
+  return {
     created: () => application.create(),
-    'example added': () => application.addExample(redis),
+    'example added': () => application.addExample(redisUrl),
     installed: () => application.install(recipe.fromGit ? sources.git : sources.tarball),
     built: () => application.build(),
     responded: () => application.checkResponses(),
     tested: () => application.test(),
   };
-  return async () => {
-    for (const [step, work] of Object.entries(steps)) {
-      await work();
-      console.log(`  ${name}: ${step}`);
-    }
-    return Object.keys(steps).join(', ');
-  };
+}
+
+/** Runs named steps in order, and returns their names. */
+async function runSteps(name, steps) {
+  for (const [step, work] of Object.entries(steps)) {
+    await work();
+    console.log(`  ${name}: ${step}`);
+  }
+  return Object.keys(steps).join(', ');
+}
+
+/** Checks one application, with a Redis server of its own. */
+async function checkApplication(name, folder, sources) {
+  const { startRedis } = await import(pathToFileURL(join(ROOT, 'dist/harness/test/support/servers/redis-server.js')));
+  const recipe = APPLICATIONS[name];
+  // The default of Redis, and of its Docker image.
+  const redis = await startRedis({ config: { appendonly: 'no' } });
+  try {
+    const steps = recipe.quickStart
+      ? listQuickStartSteps(folder, recipe, sources.tarball, redis.adminUrl)
+      : listSteps(folder, recipe, sources, redis.url);
+    return await runSteps(name, steps);
+  } finally {
+    await redis.stop();
+  }
 }
 
 await main(async () => {
   const names = selectApplications(process.argv.slice(2));
   await buildForTests();
-  const { startRedis } = await import(pathToFileURL(join(ROOT, 'dist/harness/test/support/servers/redis-server.js')));
   const folder = mkdtempSync(join(tmpdir(), 'nestjs-locked-apps-'));
-  const redis = await startRedis();
   const failures = [];
   try {
     const sources = await createSources(folder);
     const check = (name) =>
-      stage(name, createCheck(name, folder, sources, redis.url)).catch((error) =>
+      stage(name, () => checkApplication(name, join(folder, name, 'app'), sources)).catch((error) =>
         failures.push(`${name}: ${error instanceof ScriptError ? error.message : error.stack}`),
       );
     await pMap(names, check, { concurrency: CONCURRENCY });
   } finally {
-    await redis.stop();
     rmSync(folder, { recursive: true, force: true });
   }
   for (const failure of failures) console.log(`\n${failure}`);

@@ -1,12 +1,11 @@
-import { appendFileSync, cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { execa } from 'execa';
-import { innerEnvironment } from '../support/install.mjs';
 import { capture, npm } from '../support/run.mjs';
 import { ROOT, ScriptError } from '../support/script.mjs';
 import { bundle } from './bundle.mjs';
-import { checkOutput, SHOW_WARNINGS } from './output.mjs';
 import { fetchResponses } from './requests.mjs';
+import { createStarter } from './starter.mjs';
+import { Terminal } from './terminal.mjs';
 
 const QUIET = ['--no-audit', '--no-fund', '--loglevel=error'];
 
@@ -24,10 +23,8 @@ export class Application {
   }
 
   async create() {
-    const { cli, versions = {} } = this.#recipe;
-    mkdirSync(this.#folder, { recursive: true });
-    const starter = ['new', 'app', '--directory=.', '--skip-git', '--skip-install', '--package-manager=npm'];
-    await this.#npm('exec', '--yes', `--package=@nestjs/cli@${cli}`, '--', 'nest', ...starter);
+    const { versions = {} } = this.#recipe;
+    await createStarter(this.#folder, this.#recipe);
     this.#edit('package.json', (text) => {
       const manifest = JSON.parse(text);
       for (const [name, version] of Object.entries(versions)) {
@@ -40,8 +37,7 @@ export class Application {
     this.#edit('test/app.e2e-spec.ts', (text) =>
       text.includes('app.close()') ? text : text.replace(/\n {2}it\(/, '\n  afterEach(() => app.close());\n$&'),
     );
-    // Remove the starter's ObserveModule, which needs an account.
-    this.#edit('src/app.module.ts', (text) => text.replace(/(\s*\/\/.*)*\s*ObserveModule\.forRoot\(\{[^}]*\}\),/, ''));
+    this.#edit('src/app.module.ts', removeObserveModule);
   }
 
   /**
@@ -115,13 +111,7 @@ export class Application {
 
   /** Runs the application's tests, including those of the starter. */
   async test() {
-    const env = { ...innerEnvironment(), ...SHOW_WARNINGS };
-    const options = { cwd: this.#folder, env, extendEnv: false, stdin: 'ignore', all: true, reject: false };
-    for (const script of ['test', 'test:e2e']) {
-      const result = await execa('npm', ['run', script], options);
-      if (result.failed) throw new ScriptError(result.message, result.exitCode);
-      checkOutput(result.all);
-    }
+    await new Terminal(this.#folder).run('npm test\nnpm run test:e2e');
   }
 
   #copyModule(source, folder, change = (text) => text) {
@@ -154,6 +144,13 @@ export class Application {
   #npm(...args) {
     return npm(args, this.#folder);
   }
+}
+
+/** The starter's ObserveModule would post telemetry to its vendor. */
+function removeObserveModule(source) {
+  const changed = source.replace(/(\s*\/\/.*)*\s*ObserveModule\.forRoot\(\{[^}]*\}\),/, '');
+  if (changed.includes('ObserveModule.forRoot')) throw new ScriptError(`Cannot remove ObserveModule from:\n${source}`);
+  return changed;
 }
 
 /** Turns a folder into a git repository with one commit, so that npm can install it from a git URL. */

@@ -2,7 +2,10 @@
  * The applications of `npm run apps`, by name. Each is a NestJS starter project with a few changes.
  *
  * @typedef {object} Recipe
- * @property {number} cli major version of @nestjs/cli
+ * @property {number | 'latest'} cli major version of @nestjs/cli
+ * @property {string[]} [flags] additional options of `nest new`
+ * @property {'new' | 'existing'} [quickStart] follows the manual's quick start for this kind of project, and changes
+ * nothing else
  * @property {'npm' | 'pnpm'} [manager]
  * @property {Record<string, string>} [versions] package versions that override the starter's
  * @property {string[]} [packages] additional packages to install
@@ -21,6 +24,9 @@ const withNestVersion = (version) => Object.fromEntries(NEST_PACKAGES.map((name)
 
 /** @type {Record<string, Recipe>} */
 export const APPLICATIONS = {
+  'quick-start': { cli: 'latest', quickStart: 'new' },
+  'quick-start-no-observe': { cli: 'latest', quickStart: 'new', flags: ['--no-observe'] },
+  'quick-start-existing': { cli: 'latest', quickStart: 'existing' },
   'nest-12': { cli: 12 },
   'nest-11': { cli: 11 },
   'nest-11-pnpm': { cli: 11, manager: 'pnpm', versions: { typescript: '~5.7.3' } },

@@ -8,11 +8,20 @@ const PROCESS_WARNING = /\bLockWarning: /;
 const LOGGED_PROBLEM = /\b(?:WARN|ERROR) +\[nestjs-locked\]/;
 /** Jest exits with 0 after this report. */
 const OPEN_HANDLE = /Jest has detected the following \d+ open handle/;
+/** Printed by loopback-only.cjs. */
+const OUTSIDE_CONNECTION = /Refused an outside connection to .*/;
 
-/** Throws if an application or its tests have printed a warning or an error of this package, or left a handle open. */
+/**
+ * Throws if an application or its tests have printed a warning or an error of this package, left a handle open, or
+ * tried to reach another host.
+ */
 export function checkOutput(output) {
   const text = stripVTControlCharacters(output);
   if (OPEN_HANDLE.test(text)) throw new ScriptError(`Jest reported an open handle:\n${text}`);
+
+  const [refusal] = OUTSIDE_CONNECTION.exec(text) ?? [];
+  if (refusal) throw new ScriptError(refusal);
+
   const warnings = text.split('\n').filter((line) => PROCESS_WARNING.test(line) || LOGGED_PROBLEM.test(line));
   if (warnings.length > 0) throw new ScriptError(`Unexpected warnings:\n${warnings.join('\n')}`);
 }

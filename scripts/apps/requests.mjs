@@ -43,7 +43,7 @@ export async function withProcess(main, cwd, work) {
   return result;
 }
 
-async function waitUntilListening(port, child) {
+export async function waitUntilListening(port, child) {
   for (
     const deadline = Date.now() + STARTUP_TIMEOUT_MS;
     child.exitCode === null && Date.now() < deadline;
@@ -58,7 +58,7 @@ function ignoreConnectionRefused(error) {
   if (error.cause?.code !== 'ECONNREFUSED') throw error;
 }
 
-async function findFreePort() {
+export async function findFreePort() {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { port } = server.address();

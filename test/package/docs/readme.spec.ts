@@ -7,6 +7,7 @@ import { type ClientProxy, ClientProxyFactory, Transport } from '@nestjs/microse
 import { ScheduleModule } from '@nestjs/schedule';
 import { LockService } from 'nestjs-locked';
 import { lastValueFrom } from 'rxjs';
+import { addLock } from '../../../scripts/apps/quick-start-page.mjs';
 import { allowWarnings } from '../../support/allow-warnings.js';
 import { Gate } from '../../support/gate.js';
 import { readCodeBlocks } from '../../support/manual.js';
@@ -69,8 +70,7 @@ describe('the shop of the quick start, on two instances', () => {
   /** Adds the import and the decorator, as the page says. */
   async function readLockedService(): Promise<string> {
     const [fix = ''] = await readCodeBlocks(QUICK_START, 'Add the lock');
-    const [imports = '', method = ''] = fix.split('\n\n');
-    return `${imports}\n${(await readService()).replace(/^ {2}async sell.*?^ {2}\}$/ms, method)}`;
+    return addLock(await readService(), fix);
   }
 
   /** Stocks one item, and sends a buyer to each instance. Returns their statuses, in ascending order. */
