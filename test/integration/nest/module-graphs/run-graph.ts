@@ -160,5 +160,7 @@ function createModule(
 }
 
 function createClass(name: string): Type {
-  return Object.defineProperty(class {}, 'name', { value: name });
+  @Module({})
+  class Generated {}
+  return Object.defineProperty(Generated, 'name', { value: name });
 }
