@@ -78,7 +78,7 @@ export class Job {
 
   /**
    * Call this when your timer fires. Runs `work` for the tick that is now due, unless another process runs it or has
-   * already run it.
+   * already run it. If a run in this process has outlasted `maxHold`, the tick runs beside it, up to ten open runs.
    *
    * @returns a promise that resolves when any process has settled the tick, or when this process shuts down
    * @throws the error from `work`, if it ran in this process; LockLostError if the lease was lost and another process
