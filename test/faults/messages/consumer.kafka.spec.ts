@@ -24,6 +24,23 @@ describe('Kafka', () => {
     expect(await finish(20)).toEqual(allProcessed(20));
   });
 
+  it('frees the key of a handler that hangs after `maxHold`, but not its partition', async () => {
+    const { fleet } = current;
+    await start({ lock: { maxHold: '500ms' }, module: { shutdown: { drain: '200ms' } } }, 1);
+    await send([
+      { id: 0, order: 'hung', workMs: TEST_TIMEOUT_MS },
+      { id: 2, order: 'other' },
+    ]);
+    await fleet.waitUntil('the loss', () => fleet.get('log').some(({ text }) => text.includes('reason: maxHold')));
+    await fleet.locks.using('order:hung', () => sleep(2_000));
+    expect(fleet.get('received')).toEqual([{ id: 0 }]);
+
+    // kafkajs waits for the handler before it disconnects.
+    fleet.running[0]!.send('close');
+    await sleep(4_000);
+    expect(fleet.get('closed')).toEqual([]);
+  });
+
   it('survives more refusals than kafkajs retries', async () => {
     const { fleet } = current;
     await start({ lock: { wait: 0 } }, 1);

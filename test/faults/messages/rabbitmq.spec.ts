@@ -252,6 +252,17 @@ describe('RabbitMQ with manual ack', () => {
     });
   }
 
+  it('frees the key of a handler that hangs after `maxHold`, but not its prefetch slot', async () => {
+    const { fleet } = current;
+    await fleet.start(consumer({ lock: { maxHold: '500ms' }, options: { prefetchCount: 1 } }), 1);
+    await send([{ id: 0, order: 'hung', workMs: TEST_TIMEOUT_MS }, ...free(1)]);
+    await fleet.waitUntil('the loss', () => fleet.get('log').some(({ text }) => text.includes('reason: maxHold')));
+    await fleet.locks.using('order:hung', () => sleep(1_000));
+    expect(fleet.get('received')).toEqual([{ id: 0 }]);
+
+    expect(await finish()).toMatchObject({ processed: 0, queued: 2 });
+  });
+
   it('replies to a request with the lock error, and acks it', async () => {
     const { fleet } = current;
     await fleet.start(consumer({ isRequest: true, lock: { wait: 0 }, options: { prefetchCount: 1 } }), 1);

@@ -5,6 +5,17 @@ import { CompareAndSwapMarks } from '../../../lib/backends/compare-and-swap/comp
 import { LockState } from '../../../lib/backends/compare-and-swap/lock.state.js';
 import { HeldLease } from '../../../lib/core/lease/held-lease.js';
 import { HoldMonitor } from '../../../lib/core/lease/hold-monitor.js';
+import type { JobRecord } from '../../../lib/core/recipes/once/job-record.js';
+import { JobRecordRepository } from '../../../lib/core/recipes/once/job-record.repository.js';
+import { OpenRuns } from '../../../lib/core/recipes/once/open-runs.js';
+
+/** Alters what a run writes if another run has changed the job record. */
+function alterMerges(alter: (merged: JobRecord | undefined) => JobRecord | undefined): void {
+  const update = Reflect.get(JobRecordRepository.prototype, 'update');
+  jest.spyOn(JobRecordRepository.prototype, 'update').mockImplementation(function (this: JobRecordRepository, change) {
+    return update.call(this, (record) => alter(change(record)));
+  });
+}
 
 interface PlantedDefect {
   readonly defect: string;
@@ -64,5 +75,23 @@ export const PLANTED_DEFECTS: readonly PlantedDefect[] = [
         return release.call(this).then(() => ({ released: true }));
       });
     },
+  },
+];
+
+export const PLANTED_JOB_DEFECTS: readonly PlantedDefect[] = [
+  {
+    defect: 'a hung run is never left behind',
+    violation: 'a hung run stopped the job',
+    plant: () => jest.spyOn(OpenRuns.prototype, 'onTick').mockReturnValue(),
+  },
+  {
+    defect: 'the end of a late run is not recorded',
+    violation: 'did not count as done',
+    plant: () => alterMerges(() => undefined),
+  },
+  {
+    defect: 'a late run drops the settled ticks',
+    violation: 'the job record went back',
+    plant: () => alterMerges((merged) => merged && { ...merged, settled: 0 }),
   },
 ];

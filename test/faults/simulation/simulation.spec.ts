@@ -1,8 +1,8 @@
 /* The whole stack, from `using()` to the adapter, on an imitation store in virtual time. */
 import { jest } from '@jest/globals';
 import { IS_FULL_RUN, SEED } from '../../support/rounds.js';
-import { PLANTED_DEFECTS } from './planted-defects.js';
-import { simulate } from './simulate.js';
+import { PLANTED_DEFECTS, PLANTED_JOB_DEFECTS } from './planted-defects.js';
+import { simulate, simulateLateJob } from './simulate.js';
 
 const SEEDS = Array.from({ length: IS_FULL_RUN ? 100 : 2 }, (_, i) => SEED + i);
 
@@ -28,4 +28,27 @@ it.each(PLANTED_DEFECTS)('finds the planted defect: $defect', async ({ plant, vi
     for (let seed = 1; seed <= 20; seed++) await simulate(seed);
   };
   await expect(search()).rejects.toThrow(violation);
+});
+
+describe('a job with `maxHold` whose runs hang or end late', () => {
+  it.each(SEEDS)(
+    'repeats only ticks that lost the lock, and its record never goes back, with LOCKED_SEED=%i',
+    async (seed) => {
+      expect((await simulateLateJob(seed)).counts.get('job: quick')).toBeGreaterThan(0);
+    },
+  );
+
+  it('covers every kind of run with one seed', async () => {
+    const { counts } = await simulateLateJob(3);
+    const runs = ['job: hangs', 'job: late', 'job: throws late', 'job: stops', 'left a run behind', 'revoke: revoked'];
+    expect(runs.filter((name) => !counts.has(name))).toEqual([]);
+  });
+
+  it.each(PLANTED_JOB_DEFECTS)('finds the planted defect: $defect', async ({ plant, violation }) => {
+    plant();
+    const search = async (): Promise<void> => {
+      for (let seed = 1; seed <= 20; seed++) await simulateLateJob(seed);
+    };
+    await expect(search()).rejects.toThrow(violation);
+  });
 });

@@ -1,0 +1,116 @@
+// Version 1.9.0 settles a tick only if the job record is unchanged, whereas a late run of the present version merges its
+// end into that record. Both versions run in this process, on the memory backend with a fake clock.
+import { MemoryBackend } from '../../../lib/backends/memory/index.js';
+import * as present from '../../../lib/core/index.js';
+import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
+import { allowWarnings } from '../../support/allow-warnings.js';
+import { never } from '../../support/core/faulty-backend.js';
+import { createSeededRandom } from '../../support/random.js';
+import { IS_FULL_RUN, SEED } from '../../support/rounds.js';
+import { createReleaseLoader } from './fleet/load-package.js';
+import { useRelease } from './fleet/use-release.js';
+
+// Version 1.9.0 counts the runs that outlast `maxHold` as attempts.
+allowWarnings(/^NESTJS_LOCKED_COPIES /, /^NESTJS_LOCKED_JOB .* was given up for this tick/);
+
+const TICK_MS = 1_000;
+const MAX_HOLD_MS = 1_500;
+const SEEDS = Array.from({ length: IS_FULL_RUN ? 100 : 3 }, (_, i) => SEED + i);
+const load = createReleaseLoader(useRelease('6d9ffe7'));
+
+type Version = 'released' | 'present';
+
+interface Run {
+  readonly version: Version;
+  readonly tick: number;
+  readonly durationMs: number;
+}
+
+let clock: FakeClock;
+let backend: MemoryBackend;
+let runs: Run[];
+/** The errors of the runs that ended within `maxHold`. */
+let errors: unknown[];
+
+beforeEach(() => {
+  clock = new FakeClock();
+  backend = new MemoryBackend(clock);
+  [runs, errors] = [[], []];
+});
+
+/** Starts a process, whose timer the test fires with `ring()`. */
+async function startProcess(version: Version, getDurationMs: () => number) {
+  const core = version === 'present' ? present : await load('core');
+  expect(core.Locker === present.Locker).toBe(version === 'present');
+  const locker = new core.Locker(backend, { clock, heartbeat: false });
+  const job = locker.job('job', core.every(TICK_MS), { maxHold: MAX_HOLD_MS });
+
+  const ring = (): void => {
+    let durationMs = 0;
+    const ringing = job.ring(() => {
+      durationMs = getDurationMs();
+      runs.push({ version, tick: core.currentTick().getTime(), durationMs });
+      return durationMs === Infinity
+        ? never()
+        : new Promise<void>((resolve) => void clock.setTimer(resolve, durationMs));
+    });
+    ringing.catch((error: unknown) => durationMs < MAX_HOLD_MS && errors.push(error));
+  };
+  return { ring, getStatus: () => locker.jobStatus('job') };
+}
+
+it('lets a released process settle its tick while a late run of a present process ends', async () => {
+  const late = await startProcess('present', () => 2_500);
+  const released = await startProcess('released', () => 1_400);
+  await clock.advance(TICK_MS);
+  late.ring();
+  await clock.advance(TICK_MS);
+  released.ring();
+  await clock.advance(10 * TICK_MS);
+
+  expect(runs.map(({ version }) => version)).toEqual(['present', 'released']);
+  expect(errors).toEqual([]);
+  expect(await released.getStatus()).toMatchObject({
+    lastRun: { tick: new Date(runs[1]!.tick), outcome: 'done' },
+    running: undefined,
+  });
+});
+
+it.each(SEEDS)('keeps its ticks in a fleet whose runs hang or end late, with LOCKED_SEED=%i', async (seed) => {
+  const random = createSeededRandom(seed);
+  const pick = <T>(items: readonly T[]): T => items[Math.floor(random() * items.length)]!;
+  let isHealthy = false;
+  // A hang would remove a released process for good.
+  const durations = { released: [10, 700, 1_400, 2_600], present: [10, 700, 1_400, 2_600, 2_600, 5_200, Infinity] };
+  const versions = ['released', 'present', 'released', 'present'] as const;
+  const processes = await Promise.all(
+    versions.map((version) => startProcess(version, () => (isHealthy ? 10 : pick(durations[version])))),
+  );
+
+  let lastTick = 0;
+  async function runTicks(count: number): Promise<void> {
+    for (let i = 0; i < count; i++) {
+      const first = Math.floor(random() * processes.length);
+      for (const { ring } of [...processes.slice(first), ...processes.slice(0, first)]) ring();
+      await clock.advance(TICK_MS);
+
+      const [released, current] = [await processes[0]!.getStatus(), await processes[1]!.getStatus()];
+      expect(released).toEqual(current);
+      expect(Number(current.lastRun?.tick ?? 0)).toBeGreaterThanOrEqual(lastTick);
+      lastTick = Number(current.lastRun?.tick ?? 0);
+    }
+  }
+
+  await runTicks(60);
+  isHealthy = true;
+  await runTicks(10);
+  const [healthyAt, earlierRuns] = [clock.wall(), runs.length];
+  await runTicks(20);
+
+  const healthyTicks = Array.from({ length: 20 }, (_, i) => healthyAt + i * TICK_MS);
+  expect(runs.slice(earlierRuns).map(({ tick }) => tick)).toEqual(healthyTicks);
+  const isRepeated = (run: Run, index: number): boolean => runs.slice(index + 1).some(({ tick }) => tick === run.tick);
+  expect(runs.filter((run, index) => run.durationMs < MAX_HOLD_MS && isRepeated(run, index))).toEqual([]);
+  expect(new Set(runs.map(({ version }) => version)).size).toBe(2);
+  expect(errors).toEqual([]);
+});
