@@ -219,6 +219,23 @@ describe('a run that finishes after `maxHold`', () => {
     expect([started, errors]).toEqual([[1, 2, 3], []]);
   });
 
+  it('does not fail a forced run whose start it has overtaken', async () => {
+    const late = gate();
+    await tick(1, [startProcess()], MAX_HOLD, () => late.opened);
+    await fixture.clock.advance(2 * SECOND);
+    const operator = startProcess();
+    (operator.backend as FaultyBackend).next.replaceMark = [
+      async (apply) => {
+        late.open();
+        await fixture.settle();
+        return await apply();
+      },
+    ];
+    await operator.job('job', every(SECOND)).runNow(() => started.push(toSecond(currentTick())));
+
+    expect(started).toEqual([1, 3]);
+  });
+
   it('lets a later run take back its attempt at a shutdown', async () => {
     const locker = startProcess();
     const late = gate();
@@ -257,6 +274,21 @@ describe('a run that finishes after `maxHold`', () => {
       expect((await readRecord()).last?.outcome).toBe('done');
     });
   });
+});
+
+it('does not start a forced run if another holder has started a run since it read the record', async () => {
+  const locker = startProcess();
+  const run = { id: 'other', tick: new Date(start), since: new Date(start), attempt: 1 };
+  (locker.backend as FaultyBackend).next.replaceMark = [
+    async (apply) => {
+      await fixture.real.marks.replace('job', undefined, JSON.stringify({ run }));
+      return await apply();
+    },
+  ];
+  const running = locker.job('job', every(SECOND)).runNow(() => started.push(0));
+
+  await expect(running).rejects.toMatchObject({ code: 'LOCK_LOST' });
+  expect(started).toEqual([]);
 });
 
 describe('a job with `maxHold` that never succeeds', () => {

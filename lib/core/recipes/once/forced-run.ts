@@ -56,7 +56,15 @@ async function recordStart(job: JobRuntime, lease: HeldLease, work: JobWork): Pr
   // A forced run does not count towards the attempts after which a tick is given up.
   const run = { id: randomUUID(), tick, since, attempt: record.run?.attempt ?? 0 };
   const text = await job.records.replace(previousText, { ...before, run, ...next });
-  if (text === undefined) throw createLostError(lease);
+  if (text === undefined) {
+    const { run: latest } = (await job.records.read()).record;
+    const isOvertaken = latest !== undefined && latest.id !== record.run?.id;
+    if (isOvertaken || !lease.isSafe) throw createLostError(lease);
+
+    // An earlier run has ended after losing its lease, and has changed the record.
+    return await recordStart(job, lease, work);
+  }
+
   const settled = Math.max(tick, before.settled ?? tick);
   return {
     kind: 'forced',
