@@ -10,6 +10,7 @@ const pageNames = [
 const otherFiles = [
   'CONTRIBUTING.md',
   'RELEASING.md',
+  'WRITING.md',
   'test/README.md',
   'SECURITY.md',
   'CHANGELOG.md',
@@ -91,7 +92,7 @@ it('the pages for users have at most 46,800 words in total, without "Known limit
     (name) => name.startsWith('docs/') && !NOT_FOR_USERS.test(name) && name !== KNOWN_LIMITS,
   );
   const total = pages.reduce((sum, page) => sum + countWords(texts.get(page) ?? ''), 0);
-  // If this fails, move a fact as "Where a fact belongs" in architecture.md says. Do not make sentences denser.
+  // If this fails, move a fact as "Where a fact belongs" in WRITING.md says. Do not make sentences denser.
   expect(total).toBeLessThanOrEqual(46_800);
 });
 
