@@ -1,6 +1,10 @@
-// Prints the changelog section of a tag. Fails unless the tag, package.json and the changelog name the same version.
+// Prints the changelog section of a tag, with links to the upgrade steps and the faults.
+// Fails unless the tag, package.json and the changelog name the same version.
 import { readFileSync } from 'node:fs';
 import { main, ScriptError } from './support/script.mjs';
+
+const BEFORE_UPGRADING =
+  'Before you upgrade, read [Upgrading](docs/operations/upgrading.md), and [check your data](#check-your-data).';
 
 await main(() => {
   const [tag] = process.argv.slice(2);
@@ -13,11 +17,6 @@ await main(() => {
   }
   // On the page of a release, a relative link would not lead to the repository's file.
   const files = `${process.env.GITHUB_SERVER_URL}/${process.env.GITHUB_REPOSITORY}/blob/${tag}/`;
-  console.log(
-    lines
-      .join('\n')
-      .trim()
-      .replaceAll('](#', '](CHANGELOG.md#')
-      .replaceAll(/]\((?!https?:)/g, `](${files}`),
-  );
+  const notes = `${lines.join('\n').trim()}\n\n${BEFORE_UPGRADING}`;
+  console.log(notes.replaceAll('](#', '](CHANGELOG.md#').replaceAll(/]\((?!https?:)/g, `](${files}`));
 });

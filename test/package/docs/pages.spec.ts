@@ -67,7 +67,11 @@ const FEATURE_PAGES = [
 /** The generated API reference, the internals and the measurements. */
 const NOT_FOR_USERS = /^docs\/(api\/|internals\/|reference\/(performance|faults|patches)\.md)/;
 
-const KNOWN_LIMITS = 'docs/reference/known-limits.md';
+/** The pages that have their own limit, beside the total. */
+const WORD_LIMITS = new Map([
+  ['docs/reference/known-limits.md', 1_500],
+  ['docs/operations/upgrading.md', 2_000],
+]);
 
 /** A word is a token with a letter or a digit, in prose, tables or code. Link targets and HTML comments do not count. */
 function countWords(markdown: string): number {
@@ -87,17 +91,21 @@ it('docs/README.md, from which the sidebar is built, lists every page', () => {
   expect(paths.filter((path) => !contents.includes(`](${path.slice('docs/'.length)})`))).toEqual([]);
 });
 
-it('the pages for users have at most 46,800 words in total, without "Known limits"', () => {
+it('the pages for users have at most 46,800 words in total, without "Known limits" and "Upgrading"', () => {
   const pages = pageNames.filter(
-    (name) => name.startsWith('docs/') && !NOT_FOR_USERS.test(name) && name !== KNOWN_LIMITS,
+    (name) => name.startsWith('docs/') && !NOT_FOR_USERS.test(name) && !WORD_LIMITS.has(name),
   );
   const total = pages.reduce((sum, page) => sum + countWords(texts.get(page) ?? ''), 0);
   // If this fails, move a fact as "Where a fact belongs" in WRITING.md says. Do not make sentences denser.
   expect(total).toBeLessThanOrEqual(46_800);
 });
 
-it('"Known limits" has at most 1,500 words', () => {
-  expect(countWords(readFileSync(KNOWN_LIMITS, 'utf8'))).toBeLessThanOrEqual(1_500);
+it.each([...WORD_LIMITS])('%s has at most %i words', (page, limit) => {
+  expect(countWords(readFileSync(page, 'utf8'))).toBeLessThanOrEqual(limit);
+});
+
+it('CHANGELOG.md has at most 12 kB', () => {
+  expect(readFileSync('CHANGELOG.md').byteLength).toBeLessThanOrEqual(12_000);
 });
 
 describe('the API reference', () => {
