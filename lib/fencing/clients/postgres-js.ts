@@ -29,11 +29,16 @@ export function warnAboutPostgresJs3(pool: object, client = pool): void {
 
 /** Each savepoint has an `sql` object of its own. */
 export function watchPostgresJs(sql: object, monitor: StatementMonitor): void {
-  addInterceptor(sql, 'savepoint', ([work]: [Method], savepoint) =>
-    savepoint((inner: object) => {
+  const watchCallback = (work: unknown): unknown => {
+    if (typeof work !== 'function') return work;
+
+    return (inner: object, ...rest: unknown[]) => {
       watchPostgresJs(inner, monitor);
-      return work(inner);
-    }),
-  );
+      return (work as Method)(inner, ...rest);
+    };
+  };
+
+  // A name can precede the callback.
+  addInterceptor(sql, 'savepoint', (args, savepoint) => savepoint(...args.map(watchCallback)));
   monitor.watchConnection(sql, 'unsafe');
 }

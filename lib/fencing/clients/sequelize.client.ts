@@ -24,8 +24,8 @@ export function sequelizeTransactions<Client extends WithMethods<'transaction' |
         ? refuseSequelize7()
         : client.transaction((tx: object) => {
             // A hook that throws would fail a call that has committed.
-            addInterceptor(tx, 'afterCommit', ([hook]: [Method], add) =>
-              add(() => Promise.resolve(tx).then(hook.bind(tx)).catch(warnAfterCommit)),
+            addInterceptor(tx, 'afterCommit', ([hook, ...rest]: [Method, ...unknown[]], add) =>
+              add(() => Promise.resolve(tx).then(hook.bind(tx)).catch(warnAfterCommit), ...rest),
             );
             return work(tx as TransactionOf<Client>);
           }),
@@ -77,6 +77,6 @@ function finishSavepointsWith(parent: SequelizeTransaction): void {
       set: (value: unknown) => (own = value),
     });
     finishSavepointsWith(savepoint);
-    return push(savepoint);
+    return push(...args);
   });
 }

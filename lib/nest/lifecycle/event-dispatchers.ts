@@ -43,14 +43,14 @@ function callSeparately(args: unknown[], proceed: Method): unknown {
 }
 
 function addListener(args: unknown[], add: Method): unknown {
-  const [event, listener, prepend, options] = args;
+  const [event, listener, , options] = args;
   if (typeof listener !== 'function' || !isNeverAwaited(listener, options)) return add(...args);
   const separate = function (this: unknown, ...values: unknown[]): unknown {
     return callSeparately(values, (listener as Method).bind(this));
   };
   // `off()` finds a wrapped listener by its `_origin`.
   Object.assign(separate, { _origin: (listener as { _origin?: unknown })._origin ?? listener });
-  return add(event, separate, prepend, options);
+  return add(event, separate, ...args.slice(2));
 }
 
 /** Whether even `emitAsync()` does not wait for the listener. The options `false` mean `{ async: true }`. */

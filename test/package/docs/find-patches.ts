@@ -14,12 +14,7 @@ const BY_NAME = /^(intercept|addInterceptor|(Object|Reflect)\.(set|definePropert
 const BY_OBJECT = /^Object\.(assign|defineProperties)$/;
 
 export function findPatches(code: string): Patch[] {
-  const nodes: ts.Node[] = [];
-  const visit = (node: ts.Node): void => {
-    nodes.push(node);
-    node.forEachChild(visit);
-  };
-  visit(ts.createSourceFile('file.ts', code, ts.ScriptTarget.Latest, true));
+  const nodes = listNodes(ts.createSourceFile('file.ts', code, ts.ScriptTarget.Latest, true));
   const functions = new Set<string | undefined>();
   const isFunction = (node?: ts.Node): boolean =>
     node !== undefined &&
@@ -58,4 +53,15 @@ function listNames(name: ts.Node): string[] {
   const loop = ts.findAncestor(name, ts.isForOfStatement);
   if (loop?.initializer.getText() !== `const ${name.getText()}`) return [];
   return loop.expression.getText().match(/(?<=')[\w$]+(?=')/g) ?? [];
+}
+
+/** Returns the node and all of its descendants. */
+export function listNodes(root: ts.Node): ts.Node[] {
+  const nodes: ts.Node[] = [];
+  const visit = (node: ts.Node): void => {
+    nodes.push(node);
+    node.forEachChild(visit);
+  };
+  visit(root);
+  return nodes;
 }

@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
+import { findDroppedArguments } from './find-dropped-arguments.js';
 import { findPatches } from './find-patches.js';
 
 /** Changes to objects that this package creates, as `source member`. A `*` stands for computed names. */
@@ -44,6 +45,17 @@ const OWN_OBJECTS: readonly string[] = [
 ];
 /** The functions that are assigned to other objects without `intercept.ts`. */
 const WITHOUT_HELPER: readonly string[] = ['forward-ref metatype', 'unawaited-join prepareStackTrace'];
+/** The calls in wrappers that need no further arguments. */
+const OWN_CALLS: readonly string[] = [
+  // The stream is created from all arguments.
+  'fencing/clients/typeorm/deadlock.guard.ts: send(unsent)',
+  // These send a statement of this package.
+  'fencing/clients/typeorm/deadlock.guard.ts: record(failure, send)',
+  'fencing/clients/typeorm/deadlock.guard.ts: record(reply[0], send)',
+  // `Job` is a class of this package.
+  'testing/fakes/job-timeouts.ts: runNow(work, options)',
+  'testing/fakes/job-timeouts.ts: runNow(work, { ...options, wait: 0 })',
+];
 /** The sources on the page whose changes `findPatches()` cannot see. */
 const UNDETECTED = [
   'call-site',
@@ -115,4 +127,24 @@ it.each([
   ["Object.defineProperty(a, 'send', { value() {} })", true],
 ])('finds the patch in %s', (code, avoidsHelper) => {
   expect(findPatches(code)).toEqual([{ members: ['send'], avoidsHelper }]);
+});
+
+it('every wrapper passes on the arguments that it does not know', () => {
+  const dropping = files.flatMap((file) =>
+    findDroppedArguments(readFileSync(`lib/${file}`, 'utf8')).map((call) => `${file}: ${call}`),
+  );
+  expect(dropping.sort()).toEqual([...OWN_CALLS].sort());
+});
+
+it.each([
+  ["intercept(a, 'send', (args, send) => send(...args))", []],
+  ["intercept(a, 'send', ([sql, ...rest], send) => send(sql.trim(), ...rest))", []],
+  ["intercept(a, 'send', ([sql], send) => send(sql))", ['send(sql)']],
+  ["intercept(a, 'send', ([sql, ...rest], send) => send(sql))", ['send(sql)']],
+  ["intercept(a, 'send', (args, send) => send(args[0]))", ['send(args[0])']],
+  ["addInterceptor(a, 'send', (_, send) => around(send))", ['around(send)']],
+  ['function wrap(root: object, [sql]: [string], send: Method) { send(sql); }', ['send(sql)']],
+  ['function wrap(args: unknown[], send: Method) { const [sql] = args; send(sql); }', ['send(sql)']],
+])('finds the dropped arguments in %s', (code, calls) => {
+  expect(findDroppedArguments(code)).toEqual(calls);
 });

@@ -25,6 +25,7 @@ interface Connection {
 
 type GetLogin = () => Promise<DriverOptions>;
 type Callback = (error: unknown, result?: unknown) => void;
+type ExecuteArgs = [query: unknown, values: unknown, callback: Callback, ...rest: unknown[]];
 
 const MISSING_PRIVILEGE: readonly unknown[] = ['ER_TABLEACCESS_DENIED_ERROR', 'ER_DBACCESS_DENIED_ERROR'];
 
@@ -60,11 +61,12 @@ function hasInternals(pool: Mysql2Pool, login: DriverOptions): pool is PoolWithI
 
 function askBeforeConnecting(pool: PoolWithInternals, logins: LoginSource, operationTimeoutMs: number): void {
   const hasIdleConnection = (): boolean => pool._freeConnections.length > 0;
-  addInterceptor<[Callback]>(pool, 'getConnection', ([callback], getConnection) => {
+  addInterceptor<[Callback, ...unknown[]]>(pool, 'getConnection', ([callback, ...rest], proceed) => {
+    const getConnection = (done: (error: Error | null, connection: unknown) => void): unknown => proceed(done, ...rest);
     const attempt = (login: DriverOptions): Promise<unknown> =>
       new Promise((resolve, reject) => {
         Object.assign(pool.config.connectionConfig, login);
-        getConnection((error: Error | null, connection: unknown) => (error ? reject(error) : resolve(connection)));
+        getConnection((error, connection) => (error ? reject(error) : resolve(connection)));
       });
     const onConnection = (connection: unknown): void => callback(null, connection);
     const onFailure = (error: unknown): void => {
@@ -96,10 +98,11 @@ function reportReplacedUser(connection: Connection, getLogin: GetLogin): void {
     const error = new Error('The user of this connection has been replaced.', { cause: refusal });
     return Object.assign(error, { code: 'PROTOCOL_CONNECTION_LOST' });
   };
-  addInterceptor<[unknown, unknown, Callback]>(connection, 'execute', ([query, values, callback], execute) =>
-    execute(query, values, (error: { readonly code?: unknown } | null, result: unknown) => {
+  addInterceptor<ExecuteArgs>(connection, 'execute', ([query, values, callback, ...rest], execute) => {
+    const onReply = (error: { readonly code?: unknown } | null, result: unknown): void => {
       if (MISSING_PRIVILEGE.includes(error?.code)) void explain(error).then(callback);
       else callback(error, result);
-    }),
-  );
+    };
+    return execute(query, values, onReply, ...rest);
+  });
 }

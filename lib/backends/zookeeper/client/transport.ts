@@ -197,7 +197,8 @@ export class Transport {
     const { credentials } = this.#settings;
     // Add the credentials before the handshake, so that the server reads them before any request.
     if (credentials !== undefined) this.#client.addAuthInfo('digest', Buffer.from(credentials));
-    addInterceptor(manager, 'onSocketData', ([data]: [Buffer], forwardData) => {
+    addInterceptor(manager, 'onSocketData', ([data, ...rest]: [Buffer, ...unknown[]], proceed) => {
+      const forwardData = (frame: Buffer): unknown => proceed(frame, ...rest);
       try {
         for (const frame of this.#decoder.add(data)) if (!this.#endReason) this.#handleFrame(frame, forwardData);
       } catch (cause) {
@@ -206,9 +207,9 @@ export class Transport {
     });
     // The client reports a disconnection without its cause, so remember the socket error.
     let socketError: Error | undefined;
-    addInterceptor(manager, 'onSocketError', ([error]: [Error], forwardError) => {
-      socketError = error;
-      forwardError(error);
+    addInterceptor(manager, 'onSocketError', (args: [Error, ...unknown[]], forwardError) => {
+      [socketError] = args;
+      forwardError(...args);
     });
     manager.on('state', (state) => {
       if (state === CONNECTED) this.#handleOpen();

@@ -79,6 +79,6 @@ export function refuseLateQueries(root: object, monitor: StatementMonitor): void
 function interceptCommand(target: object, name: string, around: (execute: () => unknown) => unknown): void {
   addInterceptor(target, name, (args, create) => {
     const command = create(...args) as Methods<'execute'>;
-    return { execute: () => around(() => command.execute()) };
+    return { execute: (...options: unknown[]) => around(() => command.execute(...options)) };
   });
 }

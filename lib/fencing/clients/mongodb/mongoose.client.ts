@@ -62,8 +62,8 @@ export function isMongooseConnection(candidate: unknown): candidate is Methods<'
 export function trackMongooseTransactions(connection: Methods<'transaction'>): void {
   if (wrapped.has(connection)) return;
   wrapped.add(connection);
-  addInterceptor(connection, 'transaction', ([work, options], transaction) =>
-    transaction((session: unknown) => scopes.run(connection, session, () => (work as Work)(session)), options),
+  addInterceptor(connection, 'transaction', ([work, ...rest], transaction) =>
+    transaction((session: unknown) => scopes.run(connection, session, () => (work as Work)(session)), ...rest),
   );
 }
 

@@ -59,9 +59,10 @@ export function separateTransactions(txHost: object): void {
   const host = txHost as Host;
   const isActive = host.isTransactionActive.bind(host);
   const getTx = (): unknown => Reflect.get(prototype, 'tx', host);
-  const getActive = (): object | undefined => (isActive() === true ? (getTx() as object) : undefined);
+  const getActive = (...args: unknown[]): object | undefined =>
+    isActive(...args) === true ? (getTx() as object) : undefined;
 
-  addInterceptor(host, 'isTransactionActive', () => isVisible(getActive()));
+  addInterceptor(host, 'isTransactionActive', (args) => isVisible(getActive(...args)));
   addInterceptor(host, 'withTransaction', (args, withTransaction) => {
     const outer = getActive();
     const savepointOf = args[0] === 'NESTED' && isVisible(outer) ? outer : undefined;

@@ -56,7 +56,7 @@ export function createConnectionView(connection: object, monitor: StatementMonit
     const send = (name: Name, method: Method, args: unknown[]): unknown => {
       const run = divert(name, args);
       if (run) return reply(args, run);
-      return name === 'prepare' && target === connection ? prepare(method, args[0]) : method(...args);
+      return name === 'prepare' && target === connection ? prepare(method, args) : method(...args);
     };
     return createView(target, (name, method) => {
       if (SEND.has(name) || CONTROL.has(name)) return (...args) => send(name, method, args);
@@ -66,9 +66,10 @@ export function createConnectionView(connection: object, monitor: StatementMonit
     });
   };
   // mysql2 caches the statement, so `execute` reuses it.
-  const prepare = async (method: Method, sql: unknown): Promise<unknown> => {
-    const statement = (await method(sql)) as object;
-    intercept(statement, 'execute', ([values]) => (view as Methods<'execute'>).execute(sql, values));
+  const prepare = async (method: Method, args: unknown[]): Promise<unknown> => {
+    const [sql] = args;
+    const statement = (await method(...args)) as object;
+    intercept(statement, 'execute', (values) => (view as Methods<'execute'>).execute(sql, ...values));
     return statement;
   };
 

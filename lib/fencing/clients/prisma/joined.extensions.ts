@@ -21,13 +21,11 @@
  */
 
 import { ContextSlot } from '../../../core/async-context/context-slot.js';
-import type { Method } from '../../../core/util/intercept.js';
 import { getFields } from '../../check/result-rows.js';
 import type { UnitOfWork } from '../../transaction/scope/unit-of-work.js';
 import { listStatements } from '../../transaction/statements/transaction-control.js';
 import { type FencedScope, refuse } from '../joined.client.js';
 import { findJoinedInstance } from './joined.registry.js';
-import type { Request } from './prisma.internals.js';
 
 const EXTENSION =
   'A Prisma extension has started a transaction or changed a setting, which would last until the method ends. For ' +
@@ -54,8 +52,8 @@ export function hasRegisteredExtensions(client: unknown, scope: FencedScope<obje
 }
 
 /** @param send Prisma's `_request()`, which runs the hooks of the query. */
-export function sendWithHooks(query: ClientCall, send: Method, request: Request): unknown {
-  return hookedQuery.run(query, send, request);
+export function sendWithHooks(query: ClientCall, send: () => unknown): unknown {
+  return hookedQuery.run(query, send);
 }
 
 /**

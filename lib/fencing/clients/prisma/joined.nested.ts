@@ -18,7 +18,7 @@ import { runInOrder } from './prisma.view.js';
 export async function runTransaction(
   client: PrismaInternals,
   args: unknown[],
-  begin: Method,
+  begin: () => unknown,
   isReplacedByExtension = false,
 ): Promise<unknown> {
   findOwnScope(client)?.unit.assertInTime();

@@ -21,7 +21,7 @@ import { findOwnScope } from './joined.registry.js';
 import { getTransaction, type PrismaTransaction, type StartQuery } from './prisma.internals.js';
 
 /** Intercepts `_createPrismaPromise()` of the client `root`. */
-export function buildQuery(root: object, [start, spec]: [StartQuery, unknown], createPromise: Method): unknown {
+export function buildQuery(root: object, [start, ...rest]: [StartQuery, ...unknown[]], createPromise: Method): unknown {
   const builtIn = findOwnScope(root);
   const joinedWhenBuilt = tryToJoin(builtIn);
   const startWhereBuilt = builtIn ? bindSlots(start) : start;
@@ -38,7 +38,7 @@ export function buildQuery(root: object, [start, spec]: [StartQuery, unknown], c
     const joinedWhenAwaited = isSameScope ? undefined : tryToJoin(awaitedIn);
     return joinedWhenAwaited ? start(joinedWhenAwaited) : startWhereBuilt(undefined);
   };
-  return createPromise(startWhenAwaited, spec);
+  return createPromise(startWhenAwaited, ...rest);
 }
 
 /** Returns the transaction for a query of the calling code, or `undefined` if `scope` does not accept it. */

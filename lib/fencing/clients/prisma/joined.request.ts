@@ -23,14 +23,15 @@ const SECOND_INSTANCE =
   'List the service in the `providers` of only one module. If it is for another database, register it too, or use detached().';
 
 /** Intercepts `_request()` of `client`, which may be an extended client or a `tx`. */
-export function sendRequest([request]: [Request], send: Method, client: unknown): unknown {
+export function sendRequest(args: [Request, ...unknown[]], send: Method, client: unknown): unknown {
+  const [request] = args;
   const sql = readSql(request);
   const joined = request.transaction?.joined;
   const scope = joined ?? findOwnScope(client);
   if (!scope) {
     // The query is unrelated.
     checkSecondInstance(client, request, sql);
-    return send(request);
+    return send(...args);
   }
 
   const { unit } = scope;
@@ -49,7 +50,7 @@ export function sendRequest([request]: [Request], send: Method, client: unknown)
 
   const checkAndSend = (): unknown => {
     if (isFenced && changesSetting(sql)) checkSetting(unit, client);
-    return sendWithHooks({ unit, isRegisteredClient }, send, request);
+    return sendWithHooks({ unit, isRegisteredClient }, () => send(...args));
   };
   return joined?.enter ? joined.enter(checkAndSend) : checkAndSend();
 }

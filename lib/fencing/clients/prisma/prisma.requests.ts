@@ -40,7 +40,7 @@ export function watchRequests(tx: Partial<PrismaInternals>, monitor: StatementMo
 
 function sendQuery(args: unknown[], send: Method): unknown {
   const request = args[0] as Request;
-  const sendOnce = () => send(request) as Promise<unknown>;
+  const sendOnce = () => send(...args) as Promise<unknown>;
   const start = resendsIfSkipped(request) ? () => sendUntilRun(sendOnce) : sendOnce;
   const tracker = findRequestTracker(request.transaction?.id);
   return tracker ? tracker.sendQuery(request, start) : start();

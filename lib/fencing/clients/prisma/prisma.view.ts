@@ -43,9 +43,9 @@ export function watchPrisma(tx: object, monitor: StatementMonitor): WatchedTrans
 }
 
 function createPrismaView(tx: object, monitor: StatementMonitor, nested: NestedTransactions): object {
-  const nest = (begin: Method, work: Method, options: unknown): Promise<unknown> =>
+  const nest = (begin: Method, work: Method, rest: unknown[]): Promise<unknown> =>
     nested.run(
-      (callback) => begin(callback, options),
+      (callback) => begin(callback, ...rest),
       (inner, nextLevel) => work(createPrismaView(inner, monitor, nextLevel)),
     );
   const view = new Proxy(tx, {
@@ -55,9 +55,9 @@ function createPrismaView(tx: object, monitor: StatementMonitor, nested: NestedT
       if (typeof member !== 'function' || !canEndTransaction) return member;
       const method: Method = (...args) => Reflect.apply(member, tx, args);
       return (first: unknown, ...rest: unknown[]): unknown => {
-        if (typeof first === 'function') return nest(method, first as Method, rest[0]);
+        if (typeof first === 'function') return nest(method, first as Method, rest);
         // Prisma would run an array of queries in a separate transaction, on another connection.
-        if (name === '$transaction') return nest(method, () => runInOrder(first as Iterable<unknown>), rest[0]);
+        if (name === '$transaction') return nest(method, () => runInOrder(first as Iterable<unknown>), rest);
         const refusal = monitor.refuseControl(getSql(first));
         if (!refusal) return method(first, ...rest);
         const rejected = Promise.reject(refusal);

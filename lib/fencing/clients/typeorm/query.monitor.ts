@@ -85,10 +85,10 @@ export class QueryMonitor {
     this.#wrapper = Reflect.get(runner, 'query');
     // On SQLite, TypeORM itself releases the one runner, which has no effect.
     if (fencedOn === undefined || fencedOn === 'sqlite') return;
-    intercept(runner, 'release', (_, release) => {
+    intercept(runner, 'release', (args, release) => {
       // On MySQL, TypeORM would release the connection again, although another call may be using it by now.
       if (runner.isReleased) return Promise.resolve();
-      return this.mayRelease && !isInCallback(runner) ? release() : Promise.reject(createReleaseError());
+      return this.mayRelease && !isInCallback(runner) ? release(...args) : Promise.reject(createReleaseError());
     });
   }
 

@@ -104,9 +104,10 @@ async function getDatabaseFile(appDataSource: DataSource): Promise<string> {
  */
 function interceptStatements(connection: SqliteConnection): void {
   const { handle } = connection;
-  intercept(handle, 'prepare', ([sql], prepare) => {
+  intercept(handle, 'prepare', (args, prepare) => {
+    const [sql] = args;
     if (/^BEGIN\b/i.test(String(sql))) return createFakeStatement(() => assertCanBegin(connection));
-    if (!/^ROLLBACK$/i.test(String(sql))) return refuseAfterAbort(connection, prepare(sql) as object);
+    if (!/^ROLLBACK$/i.test(String(sql))) return refuseAfterAbort(connection, prepare(...args) as object);
     return createFakeStatement(() => {
       connection.abortedBy = undefined;
       if (handle.inTransaction) handle.exec('ROLLBACK');

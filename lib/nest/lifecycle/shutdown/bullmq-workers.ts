@@ -71,9 +71,10 @@ function allowLateForce(worker: Worker): void {
   let abandonJobs: () => void;
   const forced = new Promise<void>((resolve) => (abandonJobs = resolve));
   addInterceptor(worker, 'whenCurrentJobsFinished', (args, wait) => Promise.race([forced, wait(...args)]));
-  addInterceptor(worker, 'close', ([force], close) => {
+  addInterceptor(worker, 'close', (args, close) => {
+    const [force] = args;
     if (force) abandonJobs();
     // The first call still closes its connections gracefully, which a forced call must not wait for.
-    return Promise.race([forced, close(force)]);
+    return Promise.race([forced, close(...args)]);
   });
 }

@@ -33,7 +33,9 @@ export class JoinedTransaction implements Lender {
     this.stack = stack;
     this.#stream = root.stream.bind(root);
     const finish = (name: string, outcome: 'released' | 'rolled back') =>
-      intercept(root, name, (_, proceed) => (stack.hasSavepoint(root) ? stack.finish(root, outcome) : proceed()));
+      intercept(root, name, (args, proceed) =>
+        stack.hasSavepoint(root) ? stack.finish(root, outcome) : proceed(...args),
+      );
     this.#undos = [
       intercept(root, 'stream', (args) => this.stream(root, args)),
       intercept(root, 'startTransaction', ([level]) => this.begin(root, root, level as string | undefined)),
