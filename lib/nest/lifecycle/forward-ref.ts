@@ -11,6 +11,7 @@ import type { ModuleRef } from '@nestjs/core';
 import { addInterceptor, type Method } from '../../core/util/intercept.js';
 import { isObject } from '../../core/util/is-object.js';
 import { getBoundLockService } from '../invocation/lock.binding.js';
+import { onFirstLockDecorator } from '../metadata/first-decorator.js';
 import { recordCopy } from '../metadata/instance-copies.js';
 import { getLockedMethods } from '../metadata/lock.metadata.js';
 
@@ -30,7 +31,7 @@ export function trackCopiedInstances(moduleRef: ModuleRef): void {
   const prototype = Object.getPrototypeOf(injector) as object;
   if (patchedPrototypes.has(prototype)) return;
   patchedPrototypes.add(prototype);
-  addInterceptor(prototype, 'instantiateClass', instantiate);
+  onFirstLockDecorator(() => addInterceptor(prototype, 'instantiateClass', instantiate));
 }
 
 function instantiate(args: unknown[], proceed: Method): unknown {

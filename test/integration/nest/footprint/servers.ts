@@ -10,8 +10,8 @@ import { IS_NESTJS_10 } from '../../../support/nestjs-version.js';
 
 /** Event handlers. The first waits for the key `order`, and the second is skipped if `shipment` is busy. */
 export interface OrderHandlers {
-  onPaid(id: number): Promise<void>;
-  onShipped(id: number): Promise<void>;
+  onPaid(id: unknown): Promise<void>;
+  onShipped(id: unknown): Promise<void>;
 }
 
 /** Imitates a channel of amqplib. */

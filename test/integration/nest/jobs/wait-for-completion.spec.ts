@@ -1,7 +1,8 @@
-import { Global, Module } from '@nestjs/common';
-import { Cron, ScheduleModule } from '@nestjs/schedule';
+import { Global, Injectable, Module } from '@nestjs/common';
+import { Cron, ScheduleModule, SchedulerRegistry } from '@nestjs/schedule';
 import { Test } from '@nestjs/testing';
-import { Locked, Locker, LockModule } from 'nestjs-locked';
+import { CronJob } from 'cron';
+import { Locked, Locker, LockModule, LockService } from 'nestjs-locked';
 import { IS_NESTJS_10 } from '../../../support/nestjs-version.js';
 import { SECOND, useFleet } from './fleet.js';
 
@@ -32,6 +33,37 @@ describe('a cron job with `waitForCompletion` that waits for a lock', () => {
     expect(timeoutsInTime).toBe(1);
     // `@nestjs/schedule` 4 has no such option, and its timers still fire while running calls finish.
     expect(fleet.errors.splice(0)).toMatchObject(IS_NESTJS_10 ? [{ code: 'LOCK_SHUTDOWN' }] : []);
+  });
+
+  @Injectable()
+  class LastReport {
+    constructor(
+      private readonly registry: SchedulerRegistry,
+      private readonly locks: LockService,
+    ) {}
+
+    onModuleDestroy(): void {
+      const onBusy = (): void => void (timeouts += 1);
+      const onTick = () => this.locks.using('report', { wait: '15s', onBusy }, () => undefined);
+      const job = CronJob.from({ cronTime: '0 0 1 1 *', onTick, waitForCompletion: true, start: true });
+      this.registry.addCronJob('last', job);
+      void job.fireOnTick();
+    }
+  }
+
+  it('delays the shutdown only by `shutdown.wait` if it is added during that shutdown', async () => {
+    const holder = new Locker(fleet.backend);
+    await holder.acquire('report');
+    const imports = [LockModule.forRoot({ backend: fleet.backend }), ScheduleModule.forRoot()];
+    const app = await Test.createTestingModule({ imports, providers: [LastReport] }).compile();
+    await app.init();
+
+    const closing = app.close();
+    await fleet.advance(1.2 * SECOND);
+    const timeoutsInTime = timeouts;
+    await Promise.all([closing, holder.close({ drain: 0 }), fleet.advance(SECOND)]);
+
+    expect(timeoutsInTime).toBe(1);
   });
 });
 
