@@ -19,7 +19,6 @@ import type {
   OnceOptions,
   OnUnavailable,
   Settings,
-  Taken,
   UnavailableOption,
   UsingOptions,
 } from './contract/options.js';
@@ -76,15 +75,16 @@ import { Refresher } from './recipes/refresh/refresher.js';
 import { TimerQueue } from './time/timer-queue.js';
 import { systemClock } from './time/clock.js';
 import { StrictMode } from './diagnostics/strict-mode.js';
-
-type Work<L, T> = (lease: L) => T | Promise<T>;
-type Skipping = UsingOptions & { readonly onBusy: 'skip' };
-type Throwing = UsingOptions & { readonly onBusy?: 'throw' | undefined };
-type Answering<B> = UsingOptions<B> & { readonly onBusy: (busy: Taken) => B | Promise<B> };
-type WithFallback<U, S, B> = Omit<UsingOptions, 'onBusy'> & {
-  readonly onUnavailable: U;
-  readonly onBusy?: S | ((busy: Taken) => B | Promise<B>) | undefined;
-};
+import type {
+  Answering,
+  AnyUsingOptions,
+  KeysArgument,
+  LeaseFor,
+  Skipping,
+  Throwing,
+  WithFallback,
+  Work,
+} from './using.types.js';
 
 /**
  * Acquires, renews and releases locks on one backend. In a NestJS application, inject `LockService`, which wraps a
@@ -178,30 +178,45 @@ export class Locker {
    * same fencing token. A reentrant call uses its own `wait`, `signal`, `onBusy` and `onLost`, and the other options of
    * the outer lease. The `reentrant` option decides which calls join.
    *
-   * @returns the result of `work`
+   * @returns the result of `work`, or that of `onBusy` or `onUnavailable`
    * @throws any error thrown by `work`, unwrapped
    * @throws LockBusyError, LockTimeoutError, LockAbortedError, LockBackendError, LockQuotaError or LockShutdownError if
    * the lock could not be acquired
    * @throws LockLostError after `work` has finished, if the lease was lost while it ran
    */
   using<T>(key: string, work: Work<Lease, T>): Promise<T>;
-  using<T, U extends OnUnavailable<[]>, S extends 'throw' | 'skip' = 'throw', B = never>(
+  using<T, Unavailable extends OnUnavailable<[]>, Busy extends UsingOptions['onBusy'] = 'throw', BusyResult = never>(
     key: string,
-    options: WithFallback<U, S, B>,
+    options: WithFallback<Unavailable, Busy, BusyResult>,
     work: Work<Lease, T>,
-  ): Promise<T | Fallback<U> | ([B] extends [never] ? Fallback<S> : B)>;
-  using<T>(key: string, options: Skipping, work: Work<Lease, T>): Promise<T | undefined>;
-  using<T, B>(key: string, options: Answering<B>, work: Work<Lease, T>): Promise<T | B>;
-  using<T>(key: string, options: Throwing | undefined, work: Work<Lease, T>): Promise<T>;
+  ): Promise<T | Fallback<Unavailable> | Fallback<Busy> | BusyResult>;
+  using<T>(key: string, options: Skipping<T>, work: Work<Lease, T>): Promise<T | undefined>;
+  using<T, BusyResult>(key: string, options: Answering<T, BusyResult>, work: Work<Lease, T>): Promise<T | BusyResult>;
+  using<T>(key: string, options: Throwing<T> | undefined, work: Work<Lease, T>): Promise<T>;
   using<T>(keys: readonly string[], work: Work<LeaseSet, T>): Promise<T>;
-  using<T, U extends OnUnavailable<[]>, S extends 'throw' | 'skip' = 'throw', B = never>(
+  using<T, Unavailable extends OnUnavailable<[]>, Busy extends UsingOptions['onBusy'] = 'throw', BusyResult = never>(
     keys: readonly string[],
-    options: WithFallback<U, S, B>,
+    options: WithFallback<Unavailable, Busy, BusyResult>,
     work: Work<LeaseSet, T>,
-  ): Promise<T | Fallback<U> | ([B] extends [never] ? Fallback<S> : B)>;
-  using<T>(keys: readonly string[], options: Skipping, work: Work<LeaseSet, T>): Promise<T | undefined>;
-  using<T, B>(keys: readonly string[], options: Answering<B>, work: Work<LeaseSet, T>): Promise<T | B>;
-  using<T>(keys: readonly string[], options: Throwing | undefined, work: Work<LeaseSet, T>): Promise<T>;
+  ): Promise<T | Fallback<Unavailable> | Fallback<Busy> | BusyResult>;
+  using<T>(keys: readonly string[], options: Skipping<T>, work: Work<LeaseSet, T>): Promise<T | undefined>;
+  using<T, BusyResult>(
+    keys: readonly string[],
+    options: Answering<T, BusyResult>,
+    work: Work<LeaseSet, T>,
+  ): Promise<T | BusyResult>;
+  using<T>(keys: readonly string[], options: Throwing<T> | undefined, work: Work<LeaseSet, T>): Promise<T>;
+  // If no overload matches, the compiler explains only the last one, so this one accepts every key and every option.
+  using<
+    T,
+    Keys = string | readonly string[],
+    Busy extends UsingOptions['onBusy'] = 'throw',
+    Unavailable extends OnUnavailable<[]> | undefined = 'throw',
+  >(
+    keys: KeysArgument<Keys>,
+    options: AnyUsingOptions<Busy, Unavailable> | undefined,
+    work: Work<LeaseFor<Keys>, T>,
+  ): Promise<T | Fallback<Busy> | Fallback<Unavailable>>;
   using(
     keys: string | readonly string[],
     optionsOrWork: unknown,

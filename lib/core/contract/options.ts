@@ -171,8 +171,8 @@ export interface UnavailableOption<Unavailable = OnUnavailable<[]>> {
 }
 
 /** The result that a value of `onBusy` or `onUnavailable` gives in place of the work's result. */
-export type Fallback<Option> = Option extends (...args: never[]) => infer Result
-  ? Awaited<Result>
+export type Fallback<Option> = Option extends (...args: never[]) => unknown
+  ? Awaited<ReturnType<Option>>
   : Option extends 'skip'
     ? undefined
     : never;

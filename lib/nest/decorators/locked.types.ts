@@ -119,12 +119,23 @@ type UnavailableVerdict<Method, Unavailable> = OnUnavailable extends Unavailable
       ? undefined
       : Wrong<"The result of onUnavailable (undefined for 'skip') does not match the return type of the method.">;
 
-/** The result that the caller receives when the lock is busy. If `onBusy` is a function, `BusyMode` is ignored. */
-type Instead<BusyMode, BusyResult> = [NoAnswer] extends [BusyResult]
-  ? BusyMode extends 'skip'
-    ? undefined
-    : never
-  : Awaited<BusyResult>;
+/**
+ * The result that the caller receives when the lock is busy. For a function alone, the compiler infers both modes as
+ * `BusyMode`, so only `'skip'` by itself means that `onBusy` is either that or a function.
+ */
+type Instead<BusyMode, BusyResult> =
+  HasAnswer<BusyResult> extends true
+    ? Awaited<BusyResult> | ([BusyMode] extends ['skip'] ? Fallback<BusyMode> : never)
+    : Fallback<BusyMode>;
+
+/** Whether `BusyResult` is the result of a function, which may be `any`. It is `unknown` in a plain `LockedOptions`. */
+type HasAnswer<BusyResult> = 0 extends 1 & BusyResult
+  ? true
+  : unknown extends BusyResult
+    ? false
+    : [NoAnswer, BusyResult] extends [BusyResult, NoAnswer]
+      ? false
+      : true;
 
 type AsyncMethod = (...args: never[]) => PromiseLike<unknown> | Observable<unknown>;
 

@@ -10,7 +10,7 @@ import type { CallOptions, Taken, UsingOptions } from '../../core/contract/optio
  */
 export type OnBusy = 'throw' | 'skip' | ((busy: Taken, ...args: never[]) => unknown);
 
-/** Options that `@Locked` and `@UseLock` share. `B` is the type of `onBusy`, and `P` that of a `permits` function. */
+/** Options that `@Locked` and `@UseLock` share. `Busy` is the type of `onBusy`, and `Permits` that of a `permits` function. */
 export interface DecoratorOptions<Busy = OnBusy, Permits = never>
   extends Omit<CallOptions, 'signal' | 'permits'>, Pick<UsingOptions, 'onLost' | 'awaitRelease'> {
   /**
@@ -56,7 +56,7 @@ export interface TransactionOption {
   readonly transaction?: boolean | string | undefined;
 }
 
-/** Only for `@Locked`. `N` is the type of `batch`, which the compiler checks if it is a literal. */
+/** Only for `@Locked`. `BatchSize` is the type of `batch`, which the compiler checks if it is a literal. */
 export interface BatchOption<BatchSize = number> {
   /**
    * Lets the calls that wait in one process share a run of the method, with at most this many items. The last parameter
