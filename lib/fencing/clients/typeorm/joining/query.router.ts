@@ -15,7 +15,8 @@ import { JoinedRunner } from './joined.runner.js';
 
 const BYPASS =
   'wrote through a repository or the DataSource, outside its fenced transaction. This is unsafe: the write is neither ' +
-  'fenced nor rolled back. Set `joinRepositories: true`, or write through currentTransaction(). If it is intended, wrap it in detached().';
+  'fenced nor rolled back. Set `joinRepositories: true` in the options of fencedTransaction() if you call it yourself, ' +
+  'and otherwise in LockModule. Or write through currentTransaction(). If the write is intended, wrap it in detached().';
 const CALLER_TRANSACTION =
   "wrote on its caller's transaction or query runner. This is unsafe: the write is not fenced, and can commit after the " +
   'lock is released. Remove the outer transaction, or lock around it and call guard() in it.';

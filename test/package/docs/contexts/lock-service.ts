@@ -1,0 +1,2 @@
+export * from './any.js';
+export { EntityManager, Item } from './database-writes.js';
