@@ -25,8 +25,12 @@ export type WithFallback<Unavailable, Busy, BusyResult> = Omit<UsingOptions, 'on
   readonly onBusy?: Busy | ((busy: Taken) => BusyResult | Promise<BusyResult>) | undefined;
 };
 
+/** The options of `using()`, with any `onBusy` and `onUnavailable`. */
 export type AnyUsingOptions<Busy, Unavailable> = Omit<UsingOptions, 'onBusy'> &
-  UnavailableOption<Unavailable> & { readonly onBusy?: Busy | undefined };
+  UnavailableOption<Unavailable> & {
+    /** What to do if the lock stays busy. See {@link UsingOptions.onBusy}. */
+    readonly onBusy?: Busy | undefined;
+  };
 
 /**
  * One key or several. `Parameters` and typed mocks read only the last overload, with `unknown` or `any` as `Keys`. They
