@@ -16,8 +16,6 @@ const START_DELAY_MS = 20;
 export interface Crowd {
   /** The number of callers in all processes together. */
   readonly buyers: number;
-  /** If set, this many buyers per second arrive at random, and `buyers` only limits the number of processes. */
-  readonly rate?: number;
   readonly ms: number;
   readonly hasBadItems?: boolean;
 }
@@ -77,7 +75,7 @@ export class Contest {
   }
 
   async #sell(fleet: readonly ChildProcess[], contestants: readonly Contestant[], crowd: Crowd): Promise<CrowdLog> {
-    const { buyers, rate, ms, hasBadItems = false } = crowd;
+    const { buyers, ms, hasBadItems = false } = crowd;
     const children = fleet.slice(0, buyers);
     const ask = (message: Workload | number): Promise<unknown[]> =>
       Promise.all(
@@ -86,7 +84,7 @@ export class Contest {
           return receive(child);
         }),
       );
-    await ask({ contestants, callers: buyers / children.length, rate, hasBadItems, retryMs: getRetryMs(buyers), ms });
+    await ask({ contestants, callers: buyers / children.length, hasBadItems, retryMs: getRetryMs(buyers), ms });
     const startAt = monotonicMs() + START_DELAY_MS;
     const logs = (await ask(startAt)) as SaleLog[];
     const calls = logs.flatMap((log) => log.calls);

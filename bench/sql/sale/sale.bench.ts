@@ -19,15 +19,11 @@ import {
 } from './names.js';
 
 /** Precedes each measurement, so that the queues have formed. */
-export const LEAD_MS = 200;
+const LEAD_MS = 200;
 
-export const getDuration = ({ startedAt, endedAt }: Pick<Call, 'startedAt' | 'endedAt'>): number => endedAt - startedAt;
+const getDuration = ({ startedAt, endedAt }: Pick<Call, 'startedAt' | 'endedAt'>): number => endedAt - startedAt;
 
-export async function measureCrowd(
-  contest: Contest,
-  contestant: Contestant,
-  crowd: Crowd,
-): Promise<Record<Quantity, number>> {
+async function measureCrowd(contest: Contest, contestant: Contestant, crowd: Crowd): Promise<Record<Quantity, number>> {
   const { startAt, calls, reads } = await contest.run([contestant], { ...crowd, ms: LEAD_MS + crowd.ms });
   if (crowd.hasBadItems && calls.every(({ error }) => error === undefined))
     throw new Error(`${CASES[contestant]} was too slow to reach a bad item. Measure for longer.`);

@@ -1,5 +1,4 @@
 import { on } from 'node:events';
-import { listArrivals } from '../../load/arrivals.js';
 import { monotonicMs, untilMonotonic } from '../../support/monotonic.js';
 import type { Urls } from '../fenced/sellers.js';
 import { BUSY_PRODUCT } from '../fenced/stock.js';
@@ -13,8 +12,6 @@ const READ_INTERVAL_MS = 50;
 /** The callers start one after another in this time. Otherwise those of `SET NX` would all retry at the same instant. */
 const STAGGER_MS = 100;
 const CALLS_PER_BAD_ITEM = 100;
-/** All cases and rounds get the same arrivals. */
-const SEED = 1;
 
 interface WorkerOptions extends Urls {
   /** The number of this process, from 0. */
@@ -27,8 +24,6 @@ export interface Workload {
   readonly contestants: readonly Contestant[];
   /** The number of callers in this process, which each sell in a loop. */
   readonly callers: number;
-  /** If set, this many buyers per second arrive at random in all processes together, instead of the callers. */
-  readonly rate: number | undefined;
   readonly hasBadItems: boolean;
   /** The retry interval of `SET NX`. */
   readonly retryMs: number;
@@ -69,14 +64,15 @@ async function openShop(contestant: Contestant, urls: Urls, retryMs: number): Pr
 
 async function runWorkload(
   shops: readonly (readonly [Contestant, Shop])[],
-  { callers, rate, hasBadItems, ms }: Workload,
+  { callers, hasBadItems, ms }: Workload,
   index: number,
   startAt: number,
 ): Promise<SaleLog> {
   const calls: SaleLog['calls'][number][] = [];
   // The offset keeps the processes from sending their bad items at the same time.
   let count = (index * CALLS_PER_BAD_ITEM) / PROCESSES;
-  const sell = async (contestant: Contestant, shop: Shop, startedAt = monotonicMs()): Promise<void> => {
+  const sell = async (contestant: Contestant, shop: Shop): Promise<void> => {
+    const startedAt = monotonicMs();
     const isBad = ++count % CALLS_PER_BAD_ITEM === 0 && hasBadItems;
     const buyer = `${isBad ? BAD_PREFIX : 'buyer'} ${String(index)}.${String(count)}`;
     const outcome = await shop.sell(BUSY_PRODUCT, buyer).then(
@@ -89,17 +85,6 @@ async function runWorkload(
     await untilMonotonic(startAt + ((i + index / PROCESSES) / callers) * STAGGER_MS);
     while (monotonicMs() < startAt + ms) for (const [contestant, shop] of shops) await sell(contestant, shop);
   };
-  // A call's time counts from its arrival, so a process that is too busy to start it gains nothing.
-  const serveArrivals = async (perSecond: number): Promise<void> => {
-    const arrivals = listArrivals({ processes: PROCESSES, rate: perSecond, ms, seed: SEED });
-    const sales: Promise<void>[] = [];
-    for (const { at } of arrivals.filter(({ process }) => process === index)) {
-      // A timer can fire up to 1 ms early.
-      while (monotonicMs() < startAt + at) await untilMonotonic(startAt + at);
-      sales.push(...shops.map(([contestant, shop]) => sell(contestant, shop, startAt + at)));
-    }
-    await Promise.all(sales);
-  };
   // The reads keep their schedule, however long the earlier ones take.
   const read = async (shop: Shop, i: number): Promise<SaleLog['reads'][number]> => {
     await untilMonotonic(startAt + (i + index / PROCESSES) * READ_INTERVAL_MS);
@@ -108,7 +93,7 @@ async function runWorkload(
     return { startedAt, endedAt: monotonicMs() };
   };
   const reads = shops.flatMap(([, shop]) => Array.from({ length: ms / READ_INTERVAL_MS }, (_, i) => read(shop, i)));
-  const buyers = rate ? [serveArrivals(rate)] : Array.from({ length: callers }, (_, i) => runCaller(i));
+  const buyers = Array.from({ length: callers }, (_, i) => runCaller(i));
   await Promise.all([...reads, ...buyers]);
   return { calls, reads: await Promise.all(reads) };
 }
