@@ -5,6 +5,7 @@ import { redisMigration } from './migration/migration.bench.js';
 import { moduleCost } from './module-cost/module-cost.bench.js';
 import { mongodbUncontended } from './mongodb/mongodb.bench.js';
 import { curator, redisson } from './peers/peers.bench.js';
+import { recursion } from './recursion/recursion.bench.js';
 import { redisContended } from './redis/contended.bench.js';
 import { redisNewKeys } from './redis/new-keys.bench.js';
 import { rushBenchmarks } from './rush/rush.bench.js';
@@ -12,7 +13,6 @@ import { sqlCpu } from './sql/cpu/cpu.bench.js';
 import { fenceRoundTrips } from './sql/fenced/added-trips.bench.js';
 import { sqlNewProducts } from './sql/fenced/new-products.bench.js';
 import { sqlNewKeys } from './sql/new-keys.bench.js';
-import { sqlBatch } from './sql/sale/batch.bench.js';
 import { sqlSale } from './sql/sale/sale.bench.js';
 import { sqliteUncontended } from './sqlite.bench.js';
 import type { Benchmark } from './support/benchmark.js';
@@ -28,11 +28,11 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   'fence-round-trips': fenceRoundTrips,
   'postgres-sale': sqlSale('postgres'),
   'mariadb-sale': sqlSale('mariadb'),
-  'postgres-batch': sqlBatch('postgres'),
   'postgres-new-products': sqlNewProducts('postgres'),
   'mariadb-new-products': sqlNewProducts('mariadb'),
   'postgres-cpu': sqlCpu('postgres'),
   'mariadb-cpu': sqlCpu('mariadb'),
+  'postgres-recursion': recursion(),
   'postgres-new-keys': sqlNewKeys('postgres'),
   'mariadb-new-keys': sqlNewKeys('mariadb'),
   'sqlite-uncontended': sqliteUncontended,

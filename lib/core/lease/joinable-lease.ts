@@ -26,9 +26,14 @@ export function isInsideReentrantCall(lease: InternalLease): boolean {
   return searchHeld((scope) => (hasJoined(scope, lease) ? scope : undefined)) !== undefined;
 }
 
+/** Whether the code of `scope` may join this lease of that scope. */
+export function mayJoin(scope: LeaseScope, lease: InternalLease): boolean {
+  return lease.isJoinable && !isTaken(scope, lease);
+}
+
 function getJoinable(scope: LeaseScope, locker: object, storeKey: string): InternalLease | undefined {
   const lease = scope.locker === locker ? findByKey(scope.leases, 'storeKey', storeKey) : undefined;
-  return lease?.isJoinable && !isTaken(scope, lease) ? lease : undefined;
+  return lease && mayJoin(scope, lease) ? lease : undefined;
 }
 
 function hasJoined({ leases }: LeaseScope, lease: InternalLease): boolean {

@@ -6,7 +6,7 @@
 
 import timers from 'node:timers';
 import type { Settings } from '../contract/options.js';
-import { findInheritedLease, findJoinableLease } from './joinable-lease.js';
+import { findInheritedLease, findJoinableLease, mayJoin } from './joinable-lease.js';
 import { isAbandoned, isFollowUpOf, searchHeld, searchScopes } from './lease-scope.js';
 import type { HolderState, InternalLease } from './internal-lease.js';
 import type { Lease } from './lease.js';
@@ -22,7 +22,11 @@ export function findLostLease(locker: object, storeKey: string, settings: Settin
   const lost = (reentrant ? searchScopes : searchHeld)((scope) => {
     const lease = scope.locker === locker ? findByKey(scope.leases, 'storeKey', storeKey) : undefined;
     if (!lease || isFollowUpOf(scope)) return undefined;
-    if (lease.holderState === 'running') return lease.detectLoss() && lease;
+    if (lease.holderState === 'running') {
+      if (lease.detectLoss()) return lease;
+      // `false` ends the search. Otherwise each level of a recursion would read the clocks for all levels above it.
+      return mayJoin(scope, lease) ? false : undefined;
+    }
     // The loss of any key has stopped the call, and so has released this one too.
     return isAbandoned(lease, { storeKey, settings }) ? scope.leases.find(({ lostReason }) => lostReason) : undefined;
   });

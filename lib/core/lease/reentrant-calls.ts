@@ -3,8 +3,8 @@ import type { Caller } from './caller.js';
 import { WaiterList } from './waiter-list.js';
 
 interface RunningCall {
-  countReentrantCalls(): number;
-  rejectReentrantWaiters(error: unknown): void;
+  readonly hasReentrantCalls: boolean;
+  readonly reentrantCalls: ReentrantCalls;
 }
 
 /**
@@ -31,8 +31,8 @@ export class ReentrantCalls {
 
   /** Counts the running and waiting calls, at any depth. */
   count(): number {
-    let count = this.#startingCount + this.#waiters.size;
-    for (const lease of this.#running) count += 1 + lease.countReentrantCalls();
+    let count = 0;
+    for (const calls of this.#listLevels()) count += calls.#startingCount + calls.#waiters.size + calls.#running.size;
     return count;
   }
 
@@ -57,8 +57,7 @@ export class ReentrantCalls {
 
   /** Rejects the waiting calls, including those nested in running calls, because the outer lease is lost. */
   rejectWaiters(error: unknown): void {
-    this.#waiters.rejectAll(error);
-    for (const lease of this.#running) lease.rejectReentrantWaiters(error);
+    for (const calls of this.#listLevels()) calls.#waiters.rejectAll(error);
   }
 
   /** @param lease the lease of the call that has finished. Omit it for a call that had its turn, but never ran */
@@ -73,6 +72,17 @@ export class ReentrantCalls {
   waitUntilIdle(): Promise<void> {
     if (this.isIdle) return Promise.resolve();
     return new Promise((resolve) => this.#idleCallbacks.push(resolve));
+  }
+
+  /** Lists these calls and those nested in them. It is a loop, because calls can nest deeper than the stack allows. */
+  #listLevels(): ReentrantCalls[] {
+    const levels: ReentrantCalls[] = [this];
+    for (const calls of levels) {
+      for (const lease of calls.#running) {
+        if (lease.hasReentrantCalls) levels.push(lease.reentrantCalls);
+      }
+    }
+    return levels;
   }
 
   #startNext(): void {

@@ -65,13 +65,36 @@ export class Part {
   }
 }
 
-const NO_PARTS: readonly Part[] = [];
+/** A linked list, because a copy for each level of a recursion would take quadratic memory. */
+interface PartList {
+  readonly part: Part;
+  readonly outer: PartList | undefined;
+  readonly length: number;
+}
 
-/** The enclosing parts of all transactions, innermost last. */
-const enclosingParts = new ContextSlot<readonly Part[]>();
+/** The enclosing parts of all transactions, innermost first. */
+const enclosingParts = new ContextSlot<PartList>();
 
-function listEnclosing(): readonly Part[] {
-  return enclosingParts.getStore() ?? NO_PARTS;
+function findEnclosing(predicate: (part: Part) => boolean): Part | undefined {
+  let list = enclosingParts.getStore();
+  while (list && !predicate(list.part)) list = list.outer;
+  return list?.part;
+}
+
+function prepend(outer: PartList | undefined, part: Part): PartList {
+  return { part, outer, length: (outer?.length ?? 0) + 1 };
+}
+
+/** Leaves the current list unchanged, because other tasks share it. */
+function listRunning(): PartList | undefined {
+  const enclosing = enclosingParts.getStore();
+  if (!findEnclosing(({ isRunning }) => !isRunning)) return enclosing;
+
+  const running: Part[] = [];
+  for (let list = enclosing; list; list = list.outer) {
+    if (list.part.isRunning) running.push(list.part);
+  }
+  return running.reduceRight<PartList | undefined>(prepend, undefined);
 }
 
 /** Finds the parts of one transaction around the calling code. */
@@ -81,29 +104,28 @@ export class PartContext {
 
   /** The number of parts around the calling code, including those of other transactions. */
   get depth(): number {
-    return listEnclosing().length;
+    return enclosingParts.getStore()?.length ?? 0;
   }
 
   /** Whether the calling code is inside a running part. */
   get isInPart(): boolean {
-    return listEnclosing().some((part) => this.#isOwnAndRunning(part));
+    return findEnclosing((part) => this.#isOwnAndRunning(part)) !== undefined;
   }
 
   /** The parent of the parts that the calling code starts. */
   get parent(): Parent {
-    const innermost = listEnclosing().findLast((part) => this.#isOwnAndRunning(part) && part.asParent !== undefined);
+    const innermost = findEnclosing((part) => this.#isOwnAndRunning(part) && part.asParent !== undefined);
     return innermost?.asParent ?? this.#root;
   }
 
   /** The innermost joined method around the calling code. One that has ended counts until {@link enter} drops it. */
   get joinedMethod(): MethodInTransaction | undefined {
-    return listEnclosing().findLast((part) => part.transaction === this && part.call !== undefined)?.call;
+    return findEnclosing((part) => part.transaction === this && part.call !== undefined)?.call;
   }
 
   /** Runs `work` inside `part`. It drops the parts that have ended, so that a chain of timers does not collect them. */
   enter<T>(part: Part, work: () => T): T {
-    const running = listEnclosing().filter(({ isRunning }) => isRunning);
-    return enclosingParts.run([...running, part], work);
+    return enclosingParts.run(prepend(listRunning(), part), work);
   }
 
   #isOwnAndRunning(part: Part): boolean {

@@ -108,6 +108,8 @@ export function refuseIfStrict(unit: UnitOfWork | undefined, id: WarningId, mess
 /** Whether the calling code holds an exclusive lock that it took after BEGIN. That of a cache's load does not count. */
 function holdsInnerLock({ leases }: UnitOfWork): boolean {
   for (let held = getLeaseScope(); held && held !== leases; held = held.outer) {
+    if (held.isReentrant) continue;
+
     const own = held.leases.find((lease) => lease.isLive && !lease.isReentrant && lease.mode === 'exclusive');
     // If an outer holder has sent the query, the loop never meets the scope of BEGIN, and finds that holder's older lease.
     if (own && own.settings.role !== 'cache') return !listLeases(leases).includes(own);
