@@ -1,6 +1,8 @@
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { LockBackendError } from '../../../core/contract/errors.js';
 import { TIMEOUT_SHARES } from '../../../core/contract/timeout-shares.js';
+import { systemClock } from '../../../core/time/clock.js';
+import { withTimeout } from '../../../core/time/watchdog.js';
 import { unwrapDriverError } from '../../../sql-common/diagnosis.js';
 import type { OnWarning } from '../../../core/backend/backend-warnings.js';
 
@@ -40,6 +42,12 @@ export const KEEP_ALIVE_MS = 10_000;
 /** How long a pool waits for a graceful disconnect when it closes, before it destroys the sockets. */
 export const CLOSE_TIMEOUT_MS = 500;
 
+/**
+ * How long an opening backend waits for the creation of the marks table, as shares of `operationTimeout`: for the
+ * statement, and since it began to open. The latter ends before `sqlRetries`, after which opening fails.
+ */
+const MARK_TABLE_SHARES = { statement: 0.25, opening: 0.8 };
+
 /** Runs one statement without parameters. */
 export type RunSql = (sql: string) => Promise<unknown>;
 
@@ -75,6 +83,25 @@ interface TableSpec {
 export async function prepareTable(run: RunSql, { table, column, ddl, createErrors }: TableSpec): Promise<void> {
   const createError = ddl === undefined ? undefined : await tryCreateTable(run, ddl, createErrors);
   await checkPrivileges(run, table, column, createError);
+}
+
+/**
+ * Creates the marks table when the backend opens, so that other processes, such as the CLI, find it.
+ *
+ * Plain locks do not need that table, so this must not fail their startup. The table's first use repeats the statement,
+ * and reports its error. A statement that is slow, for example behind an open migration, continues in the background.
+ *
+ * @param openedAt when the backend began to open, in monotonic ms
+ */
+export async function createMarkTableEarly(
+  run: RunSql,
+  ddl: string,
+  openedAt: number,
+  operationTimeoutMs = OPERATION_TIMEOUT_MS,
+): Promise<void> {
+  const creating = run(ddl).catch(() => undefined);
+  const remainingMs = openedAt + MARK_TABLE_SHARES.opening * operationTimeoutMs - systemClock.mono();
+  await withTimeout(creating, Math.min(MARK_TABLE_SHARES.statement * operationTimeoutMs, remainingMs));
 }
 
 /**

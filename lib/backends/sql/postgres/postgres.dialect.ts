@@ -1,4 +1,5 @@
 import { LockBackendError } from '../../../core/contract/errors.js';
+import { systemClock } from '../../../core/time/clock.js';
 import { quoteIdentifier } from '../../../sql-common/engine.js';
 import { replaceSystemCa } from '../config/url.tls.js';
 import { AbandonedSessions } from '../pool/abandoned-sessions.js';
@@ -8,7 +9,14 @@ import type { Dialect, LockTable } from '../table/lock-table.js';
 import { markTableName } from '../marks/mark-table.name.js';
 import { markStatements, buildMarkTableDdl } from '../marks/mark.statements.js';
 import { MarkTable } from '../marks/mark.table.js';
-import { closeOnError, getDriverTimeoutMs, KEEP_ALIVE_MS, prepareTable, type ServerSettings } from '../pool/server.js';
+import {
+  closeOnError,
+  createMarkTableEarly,
+  getDriverTimeoutMs,
+  KEEP_ALIVE_MS,
+  prepareTable,
+  type ServerSettings,
+} from '../pool/server.js';
 import { diagnosePostgres } from '../../../sql-common/postgres.diagnosis.js';
 import { buildHiddenTableQuery, ROW_SECURITY_ADVICE } from '../../../sql-common/row-security.js';
 import { type PgClient, type PgPool, PostgresPool, PreparedStatements, TYPE_PARSERS } from './postgres.pool.js';
@@ -53,6 +61,7 @@ export class PostgresDialect implements Dialect {
   }
 
   async open(operationTimeoutMs?: number): Promise<LockTable> {
+    const openedAt = systemClock.mono();
     const timeoutMs = getDriverTimeoutMs(operationTimeoutMs);
     const driverPool = await this.settings.openPool({
       ...getClientOptions(timeoutMs),
@@ -64,7 +73,13 @@ export class PostgresDialect implements Dialect {
     });
     const pool = new PostgresPool(driverPool, timeoutMs, this.#abandoned);
     const checked = this.#checkServer(pool).then(() => this.#checkNotify(pool));
-    return this.#createLockTable(pool, await closeOnError(checked, () => driverPool.end()));
+    const canNotify = await closeOnError(checked, () => driverPool.end());
+
+    if (this.settings.createTable) {
+      const ddl = buildMarkTableDdl(this.#markTable, postgresMarkDialect);
+      await createMarkTableEarly((text) => pool.query({ text }), ddl, openedAt, operationTimeoutMs);
+    }
+    return this.#createLockTable(pool, canNotify);
   }
 
   #createLockTable(pool: PostgresPool, canNotify: boolean): LockTable {

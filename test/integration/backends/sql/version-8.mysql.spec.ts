@@ -54,6 +54,17 @@ describe('MySQL 8', () => {
     }
   }, 60_000);
 
+  it('creates the marks table with createTable before a mark is used', async () => {
+    const backend = mysql({ url: server.url, table: 'early', createTable: true });
+    backend.setOperationTimeout?.(30_000);
+    await backend.ping();
+    await backend.close?.();
+
+    const reader = mysql({ url: server.url, table: 'early' });
+    expect(await reader.marks!.read('job')).toMatchObject({ text: undefined });
+    await reader.close?.();
+  }, 60_000);
+
   it('accepts every statement', async () => {
     const connection = await createConnection({ uri: server.url, charset: 'utf8mb4' });
     const failures: string[] = [];
