@@ -2,9 +2,9 @@
 
 import { EventEmitter } from 'node:events';
 import { forwardRef, Inject, Injectable, type INestApplicationContext, type Provider, Scope } from '@nestjs/common';
-import { DiscoveryService, ModulesContainer } from '@nestjs/core';
+import { DiscoveryService, ModuleRef, ModulesContainer } from '@nestjs/core';
 import { Test } from '@nestjs/testing';
-import { currentLease, Locked, LockModule } from 'nestjs-locked';
+import { currentLease, Locked, LockModule, LockService } from 'nestjs-locked';
 import { bindLocks, provideFakeLocks } from 'nestjs-locked/testing';
 import { boot, callWhileHeldAndFree, getResultOrCode } from '../../support/nest/application.js';
 
@@ -180,4 +180,12 @@ describe('a service whose constructor uses forwardRef()', () => {
     const testing = Test.createTestingModule({ providers: [...common, payments, ...provideFakeLocks().providers] });
     await expect(testing.compile()).rejects.toThrow('The constructor failed.');
   });
+});
+
+it('starts with LockModule if a test replaces ModuleRef with a mock that has no injector', async () => {
+  const builder = Test.createTestingModule({ imports: [LockModule.forRoot({ backend: 'memory:' })] });
+  const app = await builder.overrideProvider(ModuleRef).useValue({}).compile();
+
+  expect(await app.get(LockService).using('order', () => 'paid')).toBe('paid');
+  await app.close();
 });
