@@ -56,6 +56,15 @@ const interceptor = (toOperator) =>
 const settleLater = (...call) =>
   filter((context) => setTimeout(() => (settle(context, ...call), report('settled')), config.settleDelayMs));
 
+const settleOnChannel = (call) =>
+  filter(async (context) => {
+    const channel = context.getChannelRef();
+    await call(channel, context.getMessage());
+    // Until RabbitMQ has read the call, it would also cover the next message.
+    await channel.checkQueue(config.options.queue);
+    report('settled');
+  });
+
 /** The ways in which an application can settle its messages itself. */
 const OWN_LOGIC = {
   'nack in onBusy': { options: { onBusy: (_error, _order, context) => void settle(context, 'nack', false, false) } },
@@ -65,6 +74,10 @@ const OWN_LOGIC = {
     },
   },
   'nack in a filter': { method: filter((context) => settle(context, 'nack', false, false)) },
+  'reject in a filter': { method: settleOnChannel((channel, message) => channel.reject(message, false)) },
+  'ackAll in a filter': { method: settleOnChannel((channel) => channel.ackAll()) },
+  'nackAll in a filter': { method: settleOnChannel((channel) => channel.nackAll(false)) },
+  'recover in a filter': { method: settleOnChannel((channel) => channel.recover()) },
   'nack in an interceptor': {
     method: interceptor((context) =>
       catchError((error) => {

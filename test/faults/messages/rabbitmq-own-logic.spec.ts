@@ -113,6 +113,30 @@ describe('a message is never settled twice', () => {
     });
   }
 
+  it.each([
+    { ownLogic: 'reject in a filter', redelivered: 0, deadLettered: 1 },
+    { ownLogic: 'ackAll in a filter', redelivered: 0, deadLettered: 0 },
+    { ownLogic: 'nackAll in a filter', redelivered: 0, deadLettered: 1 },
+    { ownLogic: 'recover in a filter', redelivered: 1, deadLettered: 0 },
+  ])('does not requeue a refused message after $ownLogic', async ({ ownLogic, redelivered, deadLettered }) => {
+    const { fleet } = current;
+    await fleet.start(consumer({ lock, ownLogic }), 1);
+    await fleet.locks.using('order:busy', async () => {
+      await send([{ id: 0, order: 'busy' }]);
+      await fleet.waitFor('settled', 1);
+    });
+    await fleet.waitFor('processed', redelivered);
+
+    // This handler outlasts the delay after which the package would settle the refused message.
+    await send([{ id: 1, order: 'slow', workMs: 1_200 }]);
+    await fleet.waitFor('processed', redelivered + 1);
+    await expectOpenChannel();
+
+    const dropped = IS_NESTJS_10 ? fleet.get('refused').length : 0;
+    expect(await finish()).toEqual({ ...allProcessed(redelivered + 6), dropped, queued: 0, deadLettered });
+    expect(fleet.get('received').filter(({ id }) => id === 1)).toHaveLength(1);
+  });
+
   it('does not requeue a refused message that ack(message, true) of a later message has covered', async () => {
     const { fleet } = current;
     await fleet.start(consumer({ lock }), 1);

@@ -1,4 +1,4 @@
-import { type Channel, type ChannelModel, connect } from 'amqplib';
+import { type Channel, type ChannelModel, connect, type Options } from 'amqplib';
 import type { Broker } from '../../support/brokers/broker.js';
 import { startRabbitMq } from '../../support/brokers/rabbitmq.js';
 import { IS_NESTJS_10 } from '../../support/nestjs-version.js';
@@ -52,9 +52,9 @@ export function useRabbitMq() {
       return { queueOptions: options };
     },
 
-    async send(messages: readonly Order[]): Promise<void> {
+    async send(messages: readonly Order[], properties?: Options.Publish): Promise<void> {
       for (const data of messages)
-        channel.sendToQueue(test.name, Buffer.from(JSON.stringify({ pattern: 'paid', data })));
+        channel.sendToQueue(test.name, Buffer.from(JSON.stringify({ pattern: 'paid', data })), properties);
       // The broker replies after it has read the messages.
       await count(test.name);
     },

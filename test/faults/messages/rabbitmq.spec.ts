@@ -263,6 +263,17 @@ describe('RabbitMQ with manual ack', () => {
     expect(await finish()).toMatchObject({ processed: 0, queued: 2 });
   });
 
+  it('redelivers a refused event that has a reply address, although its handler has @MessagePattern', async () => {
+    const { fleet } = current;
+    await fleet.start(consumer({ isRequest: true, lock: { wait: 0 } }), 1);
+    await fleet.locks.using('order:busy', async () => {
+      await send(busy(1), { replyTo: 'replies' });
+      await fleet.waitFor('refused', 1);
+    });
+    await fleet.waitFor('processed', 1);
+    expect(await finish()).toEqual({ ...allProcessed(1), ...EMPTY });
+  });
+
   it('replies to a request with the lock error, and acks it', async () => {
     const { fleet } = current;
     await fleet.start(consumer({ isRequest: true, lock: { wait: 0 }, options: { prefetchCount: 1 } }), 1);
