@@ -16,7 +16,8 @@ export function recursion(): Benchmark {
     name: 'PostgreSQL, a locked method that calls itself',
     settings:
       'locks in memory, with the default options; without a transaction, in a joined one, and with an UPDATE at each level; ' +
-      `warm-up: ${String(WARM_UP_LEVELS)} levels of each; fails if a lease is lost`,
+      `warm-up: ${String(WARM_UP_LEVELS.withoutWrites)} levels, or ${String(WARM_UP_LEVELS.withWrites)} with writes; ` +
+      'fails if a lease is lost',
     better: 'less',
     around: (runRounds) =>
       withSqlServer('postgres', async (started) => {

@@ -13,8 +13,8 @@ export interface RecursionOptions {
   readonly ms: number;
 }
 
-/** The same for every depth, so that all cases run equally optimised code. */
-export const WARM_UP_LEVELS = 8_000;
+/** The same for every depth, so that all cases run equally optimised code. The writes are slower, and get fewer. */
+export const WARM_UP_LEVELS = { withoutWrites: 40_000, withWrites: 4_000 };
 
 @Injectable()
 class Importer {
@@ -50,11 +50,12 @@ export async function measureRecursion(options: RecursionOptions): Promise<Metri
 
   const app = await NestFactory.createApplicationContext(AppModule, { logger: ['error', 'warn'] });
   const importer = app.get(Importer);
+  const { withoutWrites, withWrites } = WARM_UP_LEVELS;
   try {
     return {
-      'plain: CPU ms': await measureCpu((levels) => importer.plain(levels), options),
-      'joined: CPU ms': await measureCpu((levels) => importer.joined(levels), options),
-      'joined, with writes: CPU ms': await measureCpu((levels) => importer.writing(levels), options),
+      'plain: CPU ms': await measureCpu((levels) => importer.plain(levels), withoutWrites, options),
+      'joined: CPU ms': await measureCpu((levels) => importer.joined(levels), withoutWrites, options),
+      'joined, with writes: CPU ms': await measureCpu((levels) => importer.writing(levels), withWrites, options),
     };
   } finally {
     await app.close();
@@ -64,9 +65,10 @@ export async function measureRecursion(options: RecursionOptions): Promise<Metri
 /** @returns the user and system time of the process for one whole recursion, in ms */
 async function measureCpu(
   recurse: (levels: number) => Promise<void>,
+  warmUpLevels: number,
   { levels, ms }: RecursionOptions,
 ): Promise<number> {
-  for (let done = 0; done < WARM_UP_LEVELS; done += levels) await recurse(levels);
+  for (let done = 0; done < warmUpLevels; done += levels) await recurse(levels);
 
   const before = process.cpuUsage();
   const until = performance.now() + ms;
