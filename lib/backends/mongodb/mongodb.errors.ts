@@ -26,7 +26,8 @@ const TRANSIENT_CODES = new Set([
 ]);
 /** UserWritesBlocked and OutOfDiskSpace. */
 const WRITES_REJECTED_CODES = new Set([371, 14_031]);
-const RETRYABLE_LABELS = ['RetryableError', 'RetryableWriteError'];
+/** An overloaded server can also end a command that has started. Each of these leaves the outcome unknown. */
+const RETRYABLE_LABELS = ['RetryableError', 'RetryableWriteError', 'SystemOverloadedError'];
 
 const CLOSED_CLIENT_ERRORS = new Set(['MongoNotConnectedError', 'MongoTopologyClosedError']);
 const CONFIGURATION_ERRORS = new Set([
@@ -73,6 +74,11 @@ export function toBackendError(error: unknown, collection: string): LockBackendE
 export function isTimeLimitExceeded(error: unknown): boolean {
   const { name, code } = Object(error) as DriverError;
   return code === MAX_TIME_MS_EXPIRED || name === 'MongoOperationTimeoutError';
+}
+
+/** Whether this result of `toBackendError` means that the driver has closed a silent connection. */
+export function isNetworkTimeout(error: unknown): boolean {
+  return error instanceof LockBackendError && (Object(error.cause) as DriverError).name === 'MongoNetworkTimeoutError';
 }
 
 /** Whether the server lacks a command, a stage or an operator. */

@@ -30,9 +30,11 @@ export interface MongodbLockOptions extends CompareAndSwapOptions {
   /**
    * A `mongodb://` or `mongodb+srv://` connection string. The backend opens and closes a client of its own.
    *
-   * Unless the URL sets them, the server selection timeout is 0.75 × `operationTimeout`, and the connect, socket and
-   * wait queue timeouts are 2.5 × `operationTimeout`. The connections keep the process alive until the application
-   * closes.
+   * Unless the URL sets them, the server selection timeout is 0.75 × `operationTimeout`, the connect timeout is
+   * `operationTimeout`, and the socket and wait queue timeouts are 2.5 × `operationTimeout`. So is the connect timeout
+   * with `loadBalanced`, or with a `serverSelectionTimeoutMS` above `operationTimeout`.
+   *
+   * The connections keep the process alive until the application closes.
    */
   readonly url?: string | undefined;
   /** The application's `MongoClient`. Locks share its connection pool. The backend never closes it. */

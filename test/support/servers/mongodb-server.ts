@@ -52,9 +52,9 @@ export class MongodbServer extends DedicatedServer {
     super(server);
   }
 
-  /** Starts a standalone server with access control. */
-  static async start(environment?: NodeJS.ProcessEnv): Promise<MongodbServer> {
-    const extraArguments = ['--auth'];
+  /** Starts a standalone server with access control. `convert()` removes the further arguments. */
+  static async start(environment?: NodeJS.ProcessEnv, furtherArguments: string[] = []): Promise<MongodbServer> {
+    const extraArguments = ['--auth', ...furtherArguments];
     const definition = { ...createMongodbDefinition(extraArguments), environment, started: createUsers };
     return new MongodbServer(await launch({ ...definition, prepare: writeKeyFile }), true, extraArguments);
   }

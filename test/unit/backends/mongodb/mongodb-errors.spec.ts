@@ -22,6 +22,7 @@ describe('errors of the MongoDB driver', () => {
     ['throttling by Cosmos DB', serverError(16_500)],
     ['the label RetryableError', new MongoServerError({ code: 8, errorLabels: ['RetryableError'] })],
     ['the label RetryableWriteError', new MongoServerError({ code: 8, errorLabels: ['RetryableWriteError'] })],
+    ['the label SystemOverloadedError', new MongoServerError({ code: 8, errorLabels: ['SystemOverloadedError'] })],
     ['a value that is not an error', undefined],
   ])('treats %s as transient, with an unknown outcome', (_, error) => {
     expect(toBackendError(error, 'locks')).toMatchObject({ backend: 'mongodb', transient: true, outcome: 'unknown' });

@@ -34,6 +34,17 @@ describe('the options of the MongoDB backend', () => {
     expect(options).toMatchObject({ connectTimeoutMS: 9_000, serverSelectionTimeoutMS: 1_500, retryWrites: false });
   });
 
+  it.each([
+    ['', 2_000],
+    ['serverSelectionTimeoutMS=2000', 2_000],
+    ['loadBalanced=false', 2_000],
+    ['serverselectiontimeoutms=2001', 5_000],
+    ['serverSelectionTimeoutMS=0', 5_000],
+    ['loadBalanced=true', 5_000],
+  ])('sets the connect timeout for the query %j to %i ms', (query, connectTimeoutMS) => {
+    expect(createClient(MongoClient, `mongodb://db/shop?${query}`).options).toMatchObject({ connectTimeoutMS });
+  });
+
   it("derives the driver's timeouts from `operationTimeout`", async () => {
     const created: MongoClient[] = [];
     class UnconnectedClient extends MongoClient {
