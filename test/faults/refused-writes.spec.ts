@@ -88,8 +88,7 @@ describe('redis counts as unavailable, and recovers', () => {
     'if it has reached maxclients',
     async () => {
       await fixture.admin.config('SET', 'maxclients', '1');
-      // The server resets the connection after its error reply, so the client does not always receive the reason.
-      await expectOutage(fixture.server.url, '(reached maxclients|could not be reached)');
+      await expectOutage(fixture.server.url, 'reached maxclients');
       await fixture.admin.config('SET', 'maxclients', '100');
       expect(await lockOrFallBack()).toBe('ran');
     },

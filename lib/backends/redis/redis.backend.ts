@@ -191,6 +191,7 @@ export class RedisBackend implements LockBackend, WakeListener {
   get #operations(): LockOperations {
     return (this.#openOperations ??= new LockOperations((role) => this.#connections.clientFor(role), {
       isCluster: this.#connections.isCluster,
+      hasUserClient: !this.ownsConnections,
       hasSeparateConnections: this.#settings.minReplicas > 0,
       gapMs: this.#settings.gapMs,
       timeoutMs: this.#connections.timeoutMs,

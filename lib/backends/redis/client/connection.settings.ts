@@ -10,6 +10,8 @@ const CONNECTION_SETTINGS: RedisOptions = {
   keepAlive: 10_000,
   maxRetriesPerRequest: 2,
   autoResubscribe: false,
+  // A server that refuses a connection says why in its only reply. ioredis would discard that as the reply to CLIENT SETINFO.
+  disableClientInfo: true,
   retryStrategy: reconnectDelayMs,
   // Limits how long a socket that is already dead can keep the process from exiting.
   disconnectTimeout: 100,

@@ -1,6 +1,7 @@
 import { reconnectDelayMs } from './connection.settings.js';
 import type { RedisClient } from './redis.client.js';
 import type { OnWarning } from '../../../core/backend/backend-warnings.js';
+import { LockOptionsError } from '../../../core/contract/errors.js';
 
 type Listener = Parameters<RedisClient['on']>[1];
 
@@ -39,6 +40,25 @@ const EVENTS: Readonly<Record<string, readonly string[]>> = {
  */
 export function isNodeRedis(client: object): client is NodeRedis {
   return 'isPubSubActive' in client && 'sendCommand' in client;
+}
+
+/**
+ * In legacy mode, the commands of node-redis 4 take callbacks, and a subscription ends the process. Later versions ignore
+ * the option, and have no `v4`. A quorum does not subscribe, and can work without one of its servers, so it is not checked.
+ *
+ * @throws LockOptionsError if the target's client is in legacy mode
+ */
+export function assertNoLegacyMode(target: object): void {
+  const { client } = target as { readonly client?: object };
+  if (client === undefined || !isNodeRedis(client) || !('v4' in client)) return;
+
+  const { legacyMode } = (client.options ?? {}) as { readonly legacyMode?: boolean };
+  if (!legacyMode) return;
+
+  throw new LockOptionsError(
+    'client',
+    'has `legacyMode`, in which node-redis 4 cannot run locks. Pass `url` instead, or a client without `legacyMode`.',
+  );
 }
 
 /**

@@ -6,7 +6,7 @@ import { withTimeout } from '../../../core/time/watchdog.js';
 import type { ClientSource } from '../client/client.source.js';
 import { ReadyClient } from '../client/ready.client.js';
 import type { RedisClient } from '../client/redis.client.js';
-import { isSentinelTimeout } from '../client/redis.errors.js';
+import { isClosedByServer, isConnectionRefusal, isSentinelTimeout } from '../client/redis.errors.js';
 import { ReplicatedClient } from '../client/replicated.client.js';
 import { FailoverGate, usesSentinel } from '../sentinel/failover.gate.js';
 
@@ -185,10 +185,11 @@ export class RedisConnections {
 
 /**
  * Finds the root cause of a connection error. A cluster first reports each node's error, and then generic errors that
- * must not replace it.
+ * must not replace it. Nor must the reset that follows a refusal.
  */
 function getRootCause(error: Error & { readonly lastNodeError?: Error | null }, previous: Error | undefined): Error {
   const reason = error.lastNodeError ?? error;
+  if (previous && isConnectionRefusal(previous) && isClosedByServer(reason)) return previous;
   return reason.message === 'Connection is closed.' ? (previous ?? reason) : reason;
 }
 

@@ -6,7 +6,7 @@ import type { KeyNames } from './key-names.js';
 import type { Reply } from './run-script.js';
 import type { ScriptClient } from '../client/redis.client.js';
 import type { ConnectionRole } from '../connections/redis.connections.js';
-import { isCrossSlot, isSlotMigration, toBackendError } from '../client/redis.errors.js';
+import { explainSilentClient, isCrossSlot, isSlotMigration, toBackendError } from '../client/redis.errors.js';
 import { isSharedOwner } from './owner.js';
 
 export interface BusyReply {
@@ -44,6 +44,8 @@ export interface MarkChange {
 
 export interface OperationsOptions {
   readonly isCluster: boolean;
+  /** Whether the commands go through the user's client, which can keep a dead connection. */
+  readonly hasUserClient?: boolean;
   /** Whether each connection role has its own client. Otherwise, operations of all roles are batched together. */
   readonly hasSeparateConnections?: boolean;
   /**
@@ -78,6 +80,7 @@ type ReplyParser<T> = (reply: Reply, sentAt: number) => T;
 export class LockOperations {
   readonly #batchers: Readonly<Record<ConnectionRole, Batcher>>;
   readonly #isCluster: boolean;
+  readonly #hasUserClient: boolean;
   /**
    * Whether all keys of a batch must be in one hash slot. Clusters require this, as do some proxies and managed
    * services.
@@ -89,6 +92,7 @@ export class LockOperations {
   constructor(client: (role: ConnectionRole) => ScriptClient, options: OperationsOptions) {
     const {
       isCluster,
+      hasUserClient = false,
       hasSeparateConnections = false,
       gapMs,
       wakeAddress,
@@ -96,6 +100,7 @@ export class LockOperations {
       connectionError,
     } = options;
     this.#isCluster = this.#enforcesSlots = isCluster;
+    this.#hasUserClient = hasUserClient;
     this.#disconnectCount = disconnectCount;
     this.#connectionError = connectionError;
     const createBatcher = (role: ConnectionRole): Batcher =>
@@ -227,7 +232,8 @@ export class LockOperations {
       this.#submit(operation);
     } else {
       const mayBeResent = operation.disconnectCount !== this.#disconnectCount();
-      operation.reject(toBackendError(error, operation.names.key, this.#connectionError?.(), mayBeResent));
+      const failure = toBackendError(error, operation.names.key, this.#connectionError?.(), mayBeResent);
+      operation.reject(this.#hasUserClient ? explainSilentClient(failure) : failure);
     }
   };
 }

@@ -2,19 +2,16 @@
 // like those of a broken network, so the message names the proxy as another possible cause.
 
 import { LockBackendError } from '../../../core/contract/errors.js';
+import { isClosedByServer } from '../client/redis.errors.js';
 
 const ADVICE =
   'Another possible cause is a proxy that does not support INFO, such as twemproxy. If so, connect to Redis directly.';
 
 const UNKNOWN_INFO = /(unknown|unsupported) command\W+info\b/i;
-/** What ioredis and node-redis report if the server closes a connection without an error. */
-const CLOSED_BY_SERVER = /Connection is closed|Reached the max retries per request|Socket closed unexpectedly/;
-/** A server that closes a connection with unread requests resets it instead. */
-const RESET_BY_SERVER = /\b(ECONNRESET|EPIPE)\b/;
 
 /** Whether this failure of INFO, or of a handshake that includes INFO, is what a proxy causes. */
 export function isInfoRefusal(cause: unknown): boolean {
-  return [UNKNOWN_INFO, CLOSED_BY_SERVER, RESET_BY_SERVER].some((pattern) => pattern.test(String(cause)));
+  return UNKNOWN_INFO.test(String(cause)) || isClosedByServer(cause);
 }
 
 export function addProxyAdvice({ message, backend, cause, outcome, transient }: LockBackendError): LockBackendError {

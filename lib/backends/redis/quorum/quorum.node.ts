@@ -11,7 +11,7 @@ import { runStartupChecks } from '../protocol/startup-checks.js';
 import type { RedisClient } from '../client/redis.client.js';
 import type { ClientSource } from '../client/client.source.js';
 import { RedisConnections } from '../connections/redis.connections.js';
-import { toBackendError } from '../client/redis.errors.js';
+import { SILENT_CLIENT_ADVICE, toBackendError } from '../client/redis.errors.js';
 import { isOnReadOnlyReplica } from '../connections/replica.check.js';
 import { NodeFailure } from './quorum.errors.js';
 import type { OnWarning } from '../../../core/backend/backend-warnings.js';
@@ -137,7 +137,8 @@ export class QuorumNode {
   }
 
   createTimeoutFailure(): NodeFailure {
-    const timeout = new Error('The server did not reply in time.');
+    const advice = this.source.userClient ? ` ${SILENT_CLIENT_ADVICE}` : '';
+    const timeout = new Error(`The server did not reply in time.${advice}`);
     const { readOnlyError } = this.#connections;
     return this.createFailure(readOnlyError ? toBackendError(timeout, undefined, readOnlyError) : timeout);
   }
