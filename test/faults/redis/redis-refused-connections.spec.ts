@@ -7,6 +7,7 @@ import type { Ioredis } from '../../../lib/backends/redis/client/client.source.j
 import { openRedis } from '../../../lib/backends/redis/redis.options.js';
 import { type LockBackend, Locker } from '../../../lib/core/index.js';
 import { freePorts } from '../../support/free-ports.js';
+import { firstInQuickRun } from '../../support/rounds.js';
 import { CertificateAuthority } from '../../support/security/certificate-authority.js';
 import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 
@@ -50,10 +51,12 @@ async function expectOutage(backend: LockBackend, message: RegExp): Promise<void
   }
 }
 
-describe.each([
+const DRIVERS: [string, Ioredis][] = [
   ['ioredis 5', ioredis5],
   ['ioredis 6', ioredis6 as unknown as Ioredis],
-])('%s', (_name, driver) => {
+];
+
+describe.each(firstInQuickRun(DRIVERS))('%s', (_name, driver) => {
   it('reports only maxclients if the URL has no password', async () => {
     await expectOutage(openRedis({ url }, driver), /^Redis has reached maxclients\. [^.]*\.$/);
   });
@@ -72,7 +75,7 @@ describe.each([
   });
 
   it("names maxclients first with the user's client", async () => {
-    const client = new driver.Redis(url).on('error', () => undefined);
+    const client = new driver.Redis(url, { disconnectTimeout: 0 }).on('error', () => undefined);
 
     await expectOutage(openRedis({ client }, driver), /^([^.]*\. )?[^.]*maxclients/).finally(() => client.disconnect());
   });

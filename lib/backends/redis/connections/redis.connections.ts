@@ -183,14 +183,16 @@ export class RedisConnections {
   }
 }
 
+const GENERIC_ERROR = /^(Connection is closed\.$|Reached the max retries per request)/;
+
 /**
- * Finds the root cause of a connection error. A cluster first reports each node's error, and then generic errors that
+ * Finds the root cause of a connection error. The generic errors that a cluster or the ready check reports afterwards
  * must not replace it. Nor must the reset that follows a refusal.
  */
 function getRootCause(error: Error & { readonly lastNodeError?: Error | null }, previous: Error | undefined): Error {
   const reason = error.lastNodeError ?? error;
   if (previous && isConnectionRefusal(previous) && isClosedByServer(reason)) return previous;
-  return reason.message === 'Connection is closed.' ? (previous ?? reason) : reason;
+  return GENERIC_ERROR.test(reason.message) ? (previous ?? reason) : reason;
 }
 
 /**
