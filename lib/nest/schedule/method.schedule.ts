@@ -14,9 +14,9 @@ const CRON_TYPE = 1;
 const TIMEOUT_TYPE = 2;
 
 /** Injection token of the ScheduleModule options. Early versions of the module have no options. */
-const SCHEDULE_MODULE_OPTIONS = 'SCHEDULE_MODULE_OPTIONS';
+export const SCHEDULE_MODULE_OPTIONS = 'SCHEDULE_MODULE_OPTIONS';
 /** The name of the provider that finds the decorated methods. */
-const EXPLORER = 'ScheduleExplorer';
+export const EXPLORER = 'ScheduleExplorer';
 
 interface CronOptions extends CronZone {
   /** A cron expression, or a single point in time as a `Date` or a Luxon `DateTime`. */

@@ -15,7 +15,8 @@ const INNER_LOCK =
   'call once() outside the transaction.';
 const HANDLER_BYPASS =
   'shared its lease with an event handler that wrote outside the fenced transaction. This is unsafe: the write is neither ' +
-  'fenced nor rolled back. Write through currentTransaction(), or await emitAsync() with `joinRepositories: true`.';
+  'fenced nor rolled back. Write through currentTransaction(), or await emitAsync() with `joinRepositories: true`. ' +
+  'Set that in the options of fencedTransaction() if you call it yourself, and otherwise in LockModule.';
 const HANDLER_READ =
   'started an event handler that read from the database before the transaction had committed its writes, and so did not ' +
   'see them. Publish the event in afterCommit().';
