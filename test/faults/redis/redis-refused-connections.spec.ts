@@ -40,7 +40,7 @@ afterAll(async () => {
 
 /** Expects the startup and a later call to report an outage. */
 async function expectOutage(backend: LockBackend, message: RegExp): Promise<void> {
-  const locker = new Locker(backend, { operationTimeout: '10s' });
+  const locker = new Locker(backend, { operationTimeout: '5s' });
   const outage = { transient: true, message: expect.stringMatching(message) };
 
   try {
@@ -57,14 +57,7 @@ const DRIVERS: [string, Ioredis][] = [
 ];
 
 describe.each(firstInQuickRun(DRIVERS))('%s', (_name, driver) => {
-  it('reports only maxclients if the URL has no password', async () => {
-    await expectOutage(openRedis({ url }, driver), /^Redis has reached maxclients\. [^.]*\.$/);
-  });
-
-  it('names maxclients first with TLS, where the server gives no reason', async () => {
-    await expectOutage(openRedis({ url: tlsUrl }, driver), /^Redis could not be reached over TLS\. [^.]*maxclients/);
-  });
-
+  // These come first, because a closed cluster leaves a timer of ioredis running for the operation timeout.
   it.each([
     ['a cluster', 'redis+cluster:', ''],
     ['a Sentinel', 'redis+sentinel:', '/shop'],
@@ -72,6 +65,14 @@ describe.each(firstInQuickRun(DRIVERS))('%s', (_name, driver) => {
     const backend = openRedis({ url: url.replace('redis:', scheme) + path }, driver);
 
     await expectOutage(backend, /^([^.]*\. )?[^.]*maxclients/);
+  });
+
+  it('reports only maxclients if the URL has no password', async () => {
+    await expectOutage(openRedis({ url }, driver), /^Redis has reached maxclients\. [^.]*\.$/);
+  });
+
+  it('names maxclients first with TLS, where the server gives no reason', async () => {
+    await expectOutage(openRedis({ url: tlsUrl }, driver), /^Redis could not be reached over TLS\. [^.]*maxclients/);
   });
 
   it("names maxclients first with the user's client", async () => {
