@@ -31,3 +31,17 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/test-container
       - run: npm run test:newest -- '${{ matrix.specs }}'
+
+  # The quick start, in projects from the newest CLI.
+  quick-start:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    container:
+      image: node:26-bookworm
+      options: --init --shm-size=6g
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/test-container
+      - run: npm run apps -- quick-start quick-start-no-observe quick-start-existing
