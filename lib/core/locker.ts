@@ -77,9 +77,9 @@ import { systemClock } from './time/clock.js';
 import { StrictMode } from './diagnostics/strict-mode.js';
 import type {
   Answering,
-  AnyUsingOptions,
   KeysArgument,
   LeaseFor,
+  OptionsFor,
   Skipping,
   Throwing,
   WithFallback,
@@ -190,22 +190,22 @@ export class Locker {
     options: WithFallback<Unavailable, Busy, BusyResult>,
     work: Work<Lease, T>,
   ): Promise<T | Fallback<Unavailable> | Fallback<Busy> | BusyResult>;
-  using<T>(key: string, options: Skipping<T>, work: Work<Lease, T>): Promise<T | undefined>;
-  using<T, BusyResult>(key: string, options: Answering<T, BusyResult>, work: Work<Lease, T>): Promise<T | BusyResult>;
-  using<T>(key: string, options: Throwing<T> | undefined, work: Work<Lease, T>): Promise<T>;
+  using<T>(key: string, options: Skipping, work: Work<Lease, T>): Promise<T | undefined>;
+  using<T, BusyResult>(key: string, options: Answering<BusyResult>, work: Work<Lease, T>): Promise<T | BusyResult>;
+  using<T>(key: string, options: Throwing | undefined, work: Work<Lease, T>): Promise<T>;
   using<T>(keys: readonly string[], work: Work<LeaseSet, T>): Promise<T>;
   using<T, Unavailable extends OnUnavailable<[]>, Busy extends UsingOptions['onBusy'] = 'throw', BusyResult = never>(
     keys: readonly string[],
     options: WithFallback<Unavailable, Busy, BusyResult>,
     work: Work<LeaseSet, T>,
   ): Promise<T | Fallback<Unavailable> | Fallback<Busy> | BusyResult>;
-  using<T>(keys: readonly string[], options: Skipping<T>, work: Work<LeaseSet, T>): Promise<T | undefined>;
+  using<T>(keys: readonly string[], options: Skipping, work: Work<LeaseSet, T>): Promise<T | undefined>;
   using<T, BusyResult>(
     keys: readonly string[],
-    options: Answering<T, BusyResult>,
+    options: Answering<BusyResult>,
     work: Work<LeaseSet, T>,
   ): Promise<T | BusyResult>;
-  using<T>(keys: readonly string[], options: Throwing<T> | undefined, work: Work<LeaseSet, T>): Promise<T>;
+  using<T>(keys: readonly string[], options: Throwing | undefined, work: Work<LeaseSet, T>): Promise<T>;
   // If no overload matches, the compiler explains only the last one, so this one accepts every key and every option.
   using<
     T,
@@ -214,7 +214,7 @@ export class Locker {
     Unavailable extends OnUnavailable<[]> | undefined = 'throw',
   >(
     keys: KeysArgument<Keys>,
-    options: AnyUsingOptions<Busy, Unavailable> | undefined,
+    options: OptionsFor<Keys, Busy, Unavailable> | undefined,
     work: Work<LeaseFor<Keys>, T>,
   ): Promise<T | Fallback<Busy> | Fallback<Unavailable>>;
   using(

@@ -1,23 +1,18 @@
-// The parameters of the overloads of `using()`. Each overload returns all the results that its options allow.
+// The parameters of the overloads of `using()`.
 
-import type { LockBackendError } from './contract/errors.js';
 import type { Taken, UnavailableOption, UsingOptions } from './contract/options.js';
 import type { Lease } from './lease/lease.js';
 import type { LeaseSet } from './lease/lease-set.js';
 
 export type Work<L, T> = (lease: L) => T | Promise<T>;
 
-/** Allows only an `onUnavailable` that throws or gives a `Result`. Without it, options in a variable could have any. */
-type UnavailableWith<Result> = UnavailableOption<
-  'throw' | (undefined extends Result ? 'skip' : never) | ((error: LockBackendError) => Result | Promise<Result>)
->;
+export type Skipping = UsingOptions & { readonly onBusy: 'skip' };
 
-export type Skipping<T> = UsingOptions & UnavailableWith<T | undefined> & { readonly onBusy: 'skip' };
+export type Throwing = UsingOptions & { readonly onBusy?: 'throw' | undefined };
 
-export type Throwing<T> = UsingOptions & UnavailableWith<T> & { readonly onBusy?: 'throw' | undefined };
-
-export type Answering<T, BusyResult> = UsingOptions<BusyResult> &
-  UnavailableWith<T | BusyResult> & { readonly onBusy: (busy: Taken) => BusyResult | Promise<BusyResult> };
+export type Answering<BusyResult> = UsingOptions<BusyResult> & {
+  readonly onBusy: (busy: Taken) => BusyResult | Promise<BusyResult>;
+};
 
 /** The compiler infers `Busy` as the whole type of `onBusy`. With explicit type arguments, `BusyResult` describes a function. */
 export type WithFallback<Unavailable, Busy, BusyResult> = Omit<UsingOptions, 'onBusy'> & {
@@ -26,7 +21,7 @@ export type WithFallback<Unavailable, Busy, BusyResult> = Omit<UsingOptions, 'on
 };
 
 /** The options of `using()`, with any `onBusy` and `onUnavailable`. */
-export type AnyUsingOptions<Busy, Unavailable> = Omit<UsingOptions, 'onBusy'> &
+type AnyUsingOptions<Busy, Unavailable> = Omit<UsingOptions, 'onBusy'> &
   UnavailableOption<Unavailable> & {
     /** What to do if the lock stays busy. See {@link UsingOptions.onBusy}. */
     readonly onBusy?: Busy | undefined;
@@ -34,12 +29,14 @@ export type AnyUsingOptions<Busy, Unavailable> = Omit<UsingOptions, 'onBusy'> &
 
 /**
  * One key or several. `Parameters` and typed mocks read only the last overload, with `unknown` or `any` as `Keys`. They
- * get the form for several keys, on which existing mocks rely.
+ * get the form for several keys that throws if a key is busy, on which existing mocks and wrappers rely.
  */
 export type KeysArgument<Keys> = unknown extends Keys
   ? readonly string[]
   : Keys extends string
     ? Keys
     : readonly string[];
+
+export type OptionsFor<Keys, Busy, Unavailable> = unknown extends Keys ? Throwing : AnyUsingOptions<Busy, Unavailable>;
 
 export type LeaseFor<Keys> = unknown extends Keys ? LeaseSet : Keys extends string ? Lease : LeaseSet;

@@ -126,13 +126,14 @@ export const CASES: Readonly<Record<string, Cases>> = {
         // The compiler allows additional properties in an object that is not a literal.
         ['Done', '{} as { wait: 0; onUnavailable: () => never }', 'Done'],
         ['Done', '{} as { wait: 0; onUnavailable: () => Promise<Done> }', 'Done'],
+        ['Done', "{} as { wait: 0; onUnavailable: 'skip' }", 'unknown'],
+        ['Done', '{} as CallOptions & UnavailableOption', 'unknown'],
         ['Done | undefined', "{} as { wait: 0; onUnavailable: 'skip' }", 'Done | undefined'],
         ['Done', "{} as { onBusy: 'skip'; onUnavailable: 'skip' }", 'Done | undefined'],
         ['Done, Busy', '{} as { onBusy: () => Busy; onUnavailable: () => Busy }', 'Done | Busy'],
       ].map(([types, options, result]) => assign(`locks.using<${types}>(${key}, ${options}, ${work})`, String(result))),
     ),
     invalid: KEYS.flatMap(([key, work]) => [
-      assign(`locks.using<Done>(${key}, {} as { wait: 0; onUnavailable: 'skip' }, ${work})`, 'Done'),
       assign(`locks.using<Done, 'throw', 'skip'>(${key}, { onUnavailable: 'throw', onBusy: 'skip' }, ${work})`, 'Done'),
     ]),
   },
@@ -145,10 +146,14 @@ export const CASES: Readonly<Record<string, Cases>> = {
       `(options: UsingOptions<Busy>): Promise<Done | Busy | undefined> => locks.using(${key}, options, ${work});`,
       `<Done>(done: Done, options: { wait: 0; onUnavailable?: () => Done }): Promise<Done> => locks.using(${key}, options, ${work});`,
       `(options: { wait: 0; onUnavailable?: 'skip' }): Promise<Done | undefined> => locks.using(${key}, options, ${work});`,
+      // These types do not say what `onUnavailable` returns, so the result ignores it.
+      `(options: CallOptions & UnavailableOption): Promise<Done> => locks.using(${key}, options, ${work});`,
+      `(options: { wait: 0; onUnavailable: string }): Promise<Done> => locks.using(${key}, options, ${work});`,
+      `(options: Parameters<LockService['using']>[1]): Promise<Done> => locks.using(${key}, options, ${work});`,
     ]),
     invalid: KEYS.flatMap(([key, work]) => [
-      `(options: { wait: 0; onUnavailable?: 'skip' }): Promise<Done> => locks.using(${key}, options, ${work});`,
-      `(options: CallOptions & UnavailableOption): Promise<Done> => locks.using(${key}, options, ${work});`,
+      `(options: { wait: 0; onUnavailable: 'skip' }): Promise<Done> => locks.using(${key}, options, ${work});`,
+      `(options: UsingOptions<Busy>): Promise<Done | Busy> => locks.using(${key}, options, ${work});`,
     ]),
   },
 
