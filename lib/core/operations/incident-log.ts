@@ -111,7 +111,7 @@ export class IncidentLog {
   /** Warns once per run, and again every hour. */
   logSkippedTicks(lease: HeldLease, cause: SkipCause): void {
     const now = this.clock.mono();
-    const { warnAfterMs = 0 } = lease.settings;
+    const { warnAfterMs = DEFAULT_WARN_AFTER_MS } = lease.settings;
     if (cause === 'noMaxHold' && now - lease.grantedAt < warnAfterMs) return;
     if (now - (this.#skipReportedAt.get(lease) ?? -Infinity) < REPEAT_LONG_HOLD_MS) return;
 

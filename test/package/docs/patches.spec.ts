@@ -20,6 +20,7 @@ const OWN_OBJECTS: readonly string[] = [
   'joined.client *',
   'joined.nested *',
   'joined.runner *',
+  'late-marker beforeMaxHoldRelease',
   'lock-error-to-http *',
   'master.shortcut resolveMaster',
   'mongodb.source db',

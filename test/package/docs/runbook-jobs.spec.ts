@@ -63,7 +63,7 @@ async function start(namespace: string, hangs: number, options: Partial<OnceLock
 }
 
 it('cancels the run of a job without `maxHold`, after which later ticks run', async () => {
-  await start('revoke', 1, {});
+  await start('revoke', 1, { warnAfter: '2s' });
   await waitForLog('If it hangs, revoke the lock');
   expect((await runCli(['jobs'], env)).stdout).toMatch(/report .* running since .*overdue/);
   await pollUntil('the holder is listed', async () => (await runCli(['list'], env)).stdout.includes('Report.send'));

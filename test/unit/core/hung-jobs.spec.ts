@@ -37,6 +37,7 @@ afterEach(() => unsubscribe());
 
 const toSecond = (time: Date | number): number => (Number(time) - start) / SECOND;
 const sleep = (ms: number) => new Promise<void>((resolve) => void fixture.clock.setTimer(resolve, ms));
+const throwAfter = (ms: number) => sleep(ms).then(() => Promise.reject(new Error('late')));
 const readRecord = async () => parseJobRecord('job', (await fixture.real.marks.read('job')).text);
 const findLogs = (text: string): string[] => logs.filter((line) => line.includes(text));
 const startProcess = (): Locker =>
@@ -110,14 +111,23 @@ describe('a run that hangs', () => {
     expect(started).toEqual([1, 3]);
   });
 
-  it('stops the ticks of a job without `maxHold`, and one log line says why', async () => {
+  it('releases its key after `maxHold` even if the job record cannot be changed', async () => {
+    const locker = startProcess();
+    await tick(1, [locker], MAX_HOLD, never);
+    (locker.backend as FaultyBackend).always.replaceMark = never;
+    await fixture.clock.advance(2_600);
+
+    expect(await startProcess().tryAcquire('job')).toBeTruthy();
+  });
+
+  it('stops the ticks of a job without `maxHold`, and one log line says why after a minute', async () => {
     const lockers = [startProcess()];
-    await tick(2, lockers, {}, never);
+    await tick(60, lockers, {}, never);
     expect(logs).toEqual([]);
 
     await tick(20, lockers, {}, never);
     expect(started).toEqual([1]);
-    expect(logs).toEqual([expect.stringMatching(/skips the job's ticks. Without `maxHold`.* revoke the lock/)]);
+    expect(findLogs("skips the job's ticks")).toEqual([expect.stringMatching(/Without `maxHold`.* revoke the lock/)]);
   });
 
   it('is not reported before the `warnAfter` of a job without `maxHold`', async () => {
@@ -154,6 +164,18 @@ describe('a job that always hangs', () => {
     await tick(10, lockers, MAX_HOLD, work);
     expect(started.slice(10)).toEqual([61]);
     expect([warnings, errors]).toEqual([[], []]);
+  });
+
+  it.each([
+    [1, MAX_HOLD],
+    [4, { maxHold: '200ms' }],
+  ] as const)('is overdue on %i processes with %j, until a run ends', async (count, options) => {
+    const lockers = startProcesses(count);
+    await tick(8, lockers, options, never);
+    expect((await lockers[0]!.jobStatus('job')).overdueMs).toBe(6 * SECOND);
+
+    await tick(2, lockers, options, () => undefined);
+    expect((await lockers[0]!.jobStatus('job')).overdueMs).toBe(0);
   });
 
   it('reports each tick that did not run once', async () => {
@@ -266,8 +288,49 @@ describe('a run that finishes after `maxHold`', () => {
       expect(warnings).toEqual([]);
     });
 
-    it('replaces `givenUp`, which three attempts of one tick still cause', async () => {
-      await repeatTick(5, () => (started.length === 1 ? sleep(10_000) : never()));
+    it('is repeated twice at most, and its tick is not given up', async () => {
+      await repeatTick(5, () => sleep(10_000));
+
+      expect(started).toEqual([60, 60, 60]);
+      expect([warnings, events.filter(([what]) => what === 'failed')]).toEqual([[], []]);
+      expect((await readRecord()).last?.outcome).toBe('done');
+    });
+
+    it('lets the next tick start with its first attempt if all repeats hang', async () => {
+      await repeatTick(5, never);
+      await fixture.clock.advance(40 * SECOND);
+      ring(startProcess(), MAX_HOLD, never, 60 * SECOND);
+      await fixture.settle();
+
+      expect(started).toEqual([60, 60, 60, 120]);
+      expect([warnings, (await readRecord()).run?.attempt]).toEqual([[], 1]);
+    });
+
+    it('is no longer shown as running once its repeat has thrown late', async () => {
+      await repeatTick(2, () => (started.length === 1 ? sleep(2_000) : throwAfter(2_000)));
+
+      expect(started).toEqual([60, 60]);
+      expect(await startProcess().jobStatus('job')).toMatchObject({ lastRun: { outcome: 'done' }, running: undefined });
+    });
+
+    it('stays done if its repeat throws in time', async () => {
+      await repeatTick(2, () => (started.length === 1 ? sleep(2_000) : throwAfter(1_000)));
+
+      expect((await readRecord()).last?.outcome).toBe('done');
+    });
+
+    it('stays done if its repeat throws during the next tick', async () => {
+      await repeatTick(2, () => (started.length === 1 ? sleep(2_000) : throwAfter(59_000)));
+      await fixture.clock.advance(40 * SECOND);
+      ring(startProcess(), MAX_HOLD, never, 60 * SECOND);
+      await fixture.clock.advance(SECOND);
+
+      expect(started).toEqual([60, 60, 120]);
+      expect((await readRecord()).last?.outcome).toBe('done');
+    });
+
+    it('replaces `givenUp`, which repeats that throw late still cause', async () => {
+      await repeatTick(5, () => (started.length === 1 ? sleep(10_000) : throwAfter(2_000)));
 
       expect(started).toEqual([60, 60, 60]);
       expect(warnings).toHaveLength(1);
@@ -306,6 +369,21 @@ describe('a job with `maxHold` that never succeeds', () => {
   it('is given up if its runs stop at `maxHold`', async () => {
     const work: JobWork = ({ signal }) => new Promise((_, reject) => signal.addEventListener('abort', reject));
     await tick(6, [startProcess()], MAX_HOLD, work);
+
+    expect((await readRecord()).last?.outcome).toBe('givenUp');
+    expect(warnings).toHaveLength(1);
+  });
+
+  it('is given up if its processes die, and are replaced only after `maxHold` and a newer tick', async () => {
+    for (let i = 0; i < 4; i++) {
+      const locker = startProcess();
+      await tick(1, [locker], { lease: '2s', ...MAX_HOLD }, () => {
+        const { always } = locker.backend as FaultyBackend;
+        Object.assign(always, { renew: never, release: never, replaceMark: never });
+        return never();
+      });
+      await fixture.clock.advance(2 * SECOND);
+    }
 
     expect((await readRecord()).last?.outcome).toBe('givenUp');
     expect(warnings).toHaveLength(1);

@@ -17,10 +17,11 @@ export interface StartedRun {
   readonly since: number;
   /** The number of consecutive attempts that started and did not finish, including this one. */
   readonly attempt: number;
-  /** The earliest time at which `maxHold` ends a scheduled run. See `late-runs.ts`. */
-  readonly deadline?: number;
-  /** Set if a run with a `deadline` has thrown after losing its lease, so that it can no longer finish. */
-  readonly hasThrown?: true;
+  /**
+   * Present only in a scheduled run with `maxHold`. `true` if the run has outlasted `maxHold`, and may still finish. See
+   * `late-runs.ts`.
+   */
+  readonly isLate?: boolean;
 }
 
 export interface EndedRun {
@@ -55,7 +56,7 @@ export function hasUnsettledRun({ run, settled = -Infinity }: JobRecord): boolea
   return run !== undefined && (run.tick ?? Infinity) > settled;
 }
 
-const TIME_FIELDS = new Set(['settled', 'tick', 'since', 'ended', 'next', 'deadline']);
+const TIME_FIELDS = new Set(['settled', 'tick', 'since', 'ended', 'next']);
 
 /** Writes times as ISO strings, so that people can read the stored record. */
 export function serializeJobRecord(record: JobRecord): string {

@@ -80,7 +80,8 @@ export class Job {
    * Call this when your timer fires. Runs `work` for the tick that is now due, unless another process runs it or has
    * already run it. If a run in this process has outlasted `maxHold`, the tick runs beside it, up to ten open runs.
    *
-   * @returns a promise that resolves when any process has settled the tick, or when this process shuts down
+   * @returns a promise that resolves when any process has settled the tick, when three runs of the tick have outlasted
+   * `maxHold` elsewhere, or when this process shuts down
    * @throws the error from `work`, if it ran in this process; LockLostError if the lease was lost and another process
    * also ran the tick; LockUsageError if the caller already holds the job's lock
    */

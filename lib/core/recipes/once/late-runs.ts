@@ -2,35 +2,36 @@
  * A scheduled run with `maxHold` can end after a later run has started, in this process or in another. Its end is then
  * merged into the job record as it is at that time.
  *
- * - `settled` and `last` never go back, and the later run stays in the record.
- * - The record is never changed while its run has no `deadline`. Such a run, which includes every run of version 1.9.0
- *   and earlier, records its end only if the text is unchanged. Its tick would otherwise be repeated.
- * - A run that has outlasted `maxHold` may still finish, so it does not count as an attempt of a newer tick.
+ * - `settled` and `last` never go back, a tick that is done stays done, and the later run stays in the record.
+ * - The record is never changed while its run has no `isLate` field. Such a run, which includes every run of version
+ *   1.9.0 and earlier, records its end only if the text is unchanged. Its tick would otherwise be repeated.
+ * - The time alone cannot tell a slow run from a crashed one. So the holder marks its run as late before `maxHold`
+ *   releases the key. A marked run may still finish: its tick is not given up, and it is no attempt of a newer tick.
  */
 
-import { driftMs } from '../../contract/deadline.js';
-import type { HeldLease } from '../../lease/held-lease.js';
-import type { EndedRun, JobRecord, SettledRecord, StartedRun } from './job-record.js';
+import { type EndedRun, hasUnsettledRun, type JobRecord, type SettledRecord, type StartedRun } from './job-record.js';
 
-/** @param now the backend's time in a reply that has just arrived */
-export function getDeadlineField(lease: HeldLease, now: number): Pick<StartedRun, 'deadline'> {
-  const { maxHoldMs } = lease.settings;
-  if (maxHoldMs === Infinity) return {};
-
-  const remainingMs = lease.grantedAt + maxHoldMs - lease.context.clock.mono();
-  return { deadline: Math.floor(now + remainingMs - driftMs(maxHoldMs)) };
+/** Marks `own` as late, unless it has ended or another run has started. */
+export function mergeLateMark(record: JobRecord, own: StartedRun): JobRecord | undefined {
+  const { run } = record;
+  return run?.id === own.id ? { ...record, run: { ...run, isLate: true } } : undefined;
 }
 
-/** Whether a run for `tick` that starts at `now` follows a run of an older tick that may only be slow. */
-export function overtakesLateRun({ run }: JobRecord, tick: number, now: number): boolean {
-  if (run?.deadline === undefined || run.hasThrown) return false;
-  return now >= run.deadline && tick > (run.tick ?? tick);
+/** Whether a run for `tick` follows a run of an older tick that may only be slow. */
+export function overtakesLateRun({ run }: JobRecord, tick: number): boolean {
+  return run?.isLate === true && tick > (run.tick ?? tick);
+}
+
+/** A start beside a late run does not advance `next`, so that a job whose runs never end becomes overdue. */
+export function keepOverdue(record: JobRecord, upcoming: Pick<JobRecord, 'next'>): Pick<JobRecord, 'next'> {
+  const { run, next = Infinity } = record;
+  return run?.isLate && next < (upcoming.next ?? Infinity) ? { next } : upcoming;
 }
 
 /** Returns the record with the end of `own`, or `undefined` if the record must stay as it is. */
 export function mergeEnd(record: JobRecord, own: StartedRun, ended: SettledRecord): JobRecord | undefined {
   const otherRun = record.run?.id === own.id ? undefined : record.run;
-  if (otherRun && otherRun.deadline === undefined) return undefined;
+  if (otherRun && otherRun.isLate === undefined) return undefined;
 
   const last = isNewerEnd(ended.last, record.last) ? ended.last : record.last;
   if (last === record.last && otherRun === record.run) return undefined;
@@ -48,7 +49,7 @@ export function mergeEnd(record: JobRecord, own: StartedRun, ended: SettledRecor
  */
 export function mergeUnfinished(record: JobRecord, own: StartedRun, failed: SettledRecord): JobRecord | undefined {
   const { run } = record;
-  if (run?.id === own.id) return { ...record, run: { ...run, hasThrown: true } };
+  if (run?.id === own.id) return keepUnlessSettled(record, { ...run, isLate: false });
   return (run?.tick ?? -Infinity) > failed.settled ? mergeEnd(record, own, failed) : undefined;
 }
 
@@ -56,7 +57,7 @@ export function mergeUnfinished(record: JobRecord, own: StartedRun, failed: Sett
 export function mergeRefund(record: JobRecord, own: StartedRun): JobRecord | undefined {
   const { run } = record;
   return run?.id === own.id
-    ? { ...record, run: { ...run, attempt: Math.min(run.attempt, own.attempt - 1) } }
+    ? keepUnlessSettled(record, { ...run, attempt: Math.min(run.attempt, own.attempt - 1) })
     : undefined;
 }
 
@@ -66,8 +67,17 @@ export function isRepeated({ run, last }: JobRecord, own: StartedRun): boolean {
   return [run, last].some((other) => other !== undefined && other.tick === own.tick && other.since > own.since);
 }
 
+/** Stores a run that will not finish. If a late run has settled its tick, no takeover would ever remove it. */
+function keepUnlessSettled(record: JobRecord, run: StartedRun): JobRecord {
+  if (hasUnsettledRun(record)) return { ...record, run };
+
+  const { settled, last, next } = record;
+  return { ...(settled !== undefined && { settled }), ...(last && { last }), ...(next !== undefined && { next }) };
+}
+
 function isNewerEnd(end: EndedRun, last: EndedRun | undefined): boolean {
   if (!last) return true;
   if (end.tick !== last.tick) return (end.tick ?? -Infinity) > (last.tick ?? -Infinity);
+  if (last.outcome === 'done' && end.outcome === 'failed') return false;
   return last.outcome === 'givenUp' || end.since > last.since;
 }

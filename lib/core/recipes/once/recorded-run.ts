@@ -8,6 +8,7 @@ import type { CallbackResult } from './job-callback.js';
 import { type JobRecord, serializeJobRecord, type SettledRecord, type StartedRun } from './job-record.js';
 import type { RetryOptions } from './job-record.repository.js';
 import type { JobRuntime } from './job-runtime.js';
+import { LateMarker } from './late-marker.js';
 import { isRepeated, mergeEnd, mergeRefund, mergeUnfinished } from './late-runs.js';
 import { decideRunEnd, type RunEnd, type RunKind } from './run-end.js';
 import { isTickCommitted } from './tick-fence.js';
@@ -56,6 +57,7 @@ export async function executeRun(
   let result: CallbackResult = {};
   let end: RunEnd = 'interrupted';
   const ownTexts = refundAtShutdown(records, lease, run);
+  const lateMarker = run.mergeableStart && new LateMarker(records, lease, run.mergeableStart);
   try {
     const startedAt = clock.mono();
     // While the start was being written, the job may have been stopped, or the lease may have expired.
@@ -76,6 +78,7 @@ export async function executeRun(
       await recordInterruption(records, run, writeOptions);
       result.failure ??= { error: stopSignal?.aborted ? stopSignal.reason : createLostError(lease) };
     } else if (end === 'unfinished') {
+      await lateMarker?.cancel();
       if (await recordUnfinished(records, lease, run, endedAt)) return { ...result, end: 'failed' };
     } else {
       lease.beforeShutdownRelease = undefined;
@@ -121,7 +124,7 @@ async function recordUnfinished(
 
   const failed = run.getSettledRecord(endedAt, 'failed');
   try {
-    // No retries, because this write changes only what is reported about the job.
+    // No retries, because the tick is repeated without this write too.
     const { previous, isChanged } = await records.update((record) => mergeUnfinished(record, mergeableStart, failed));
     return isChanged && previous.run?.id !== mergeableStart.id;
   } catch (error) {

@@ -12,8 +12,8 @@
  * - A process keeps waiting until the tick is settled. If the running process dies or loses the lock, a waiter takes
  *   over. The callback can therefore run more than once for a tick, but a transaction that is fenced by the tick
  *   commits only once (see `tick-fence.ts`).
- * - After MAX_ATTEMPTS unfinished attempts, the tick is given up. `run-end.ts` decides which runs settle their tick,
- *   and which count as an attempt.
+ * - After MAX_ATTEMPTS unfinished attempts, the tick is given up, or left to its last run if that is only late.
+ *   `run-end.ts` decides which runs settle their tick, and which count as an attempt.
  * - A process has one run at a time, until that run outlasts `maxHold` (see `open-runs.ts`).
  * - Recording a run and releasing the lock need not be atomic. A crash between them only keeps the key locked for longer.
  */
@@ -27,7 +27,7 @@ import { runJobCallback } from './job-callback.js';
 import { hasUnsettledRun, type JobRecord } from './job-record.js';
 import type { JobRecordSnapshot } from './job-record.repository.js';
 import { type JobRuntime, retryThrottled } from './job-runtime.js';
-import { getDeadlineField, overtakesLateRun } from './late-runs.js';
+import { keepOverdue, overtakesLateRun } from './late-runs.js';
 import { OpenRuns } from './open-runs.js';
 import { type JobWork, PendingTicks } from './pending-ticks.js';
 import { executeRun, type RecordedRun, releaseUnlessStarted, type RunResult } from './recorded-run.js';
@@ -81,9 +81,7 @@ export class TickRunner {
     const aheadMs = tick - snapshot.now;
     const { settled = -Infinity } = snapshot.record;
     if (tick <= settled) {
-      // Several ticks can be pending after a long run.
-      for (const skippedTick of this.#pendingTicks.upTo(settled)) this.#publishTick('skipped', skippedTick);
-      this.#pendingTicks.settle(settled);
+      this.#skipTicks(settled);
     } else if (aheadMs > MAX_CLOCK_AHEAD_MS) {
       this.#publishTick('early', tick);
       this.#warn(
@@ -97,6 +95,12 @@ export class TickRunner {
       // The spans of the lock belong to the trace of the tick that is about to run.
       await this.#pendingTicks.newestDue(snapshot.now)?.runInContext(() => this.#runDueTick());
     }
+  }
+
+  /** Several ticks can be pending after a long run. */
+  #skipTicks(upTo: number): void {
+    for (const tick of this.#pendingTicks.upTo(upTo)) this.#publishTick('skipped', tick);
+    this.#pendingTicks.settle(upTo);
   }
 
   async #runDueTick(): Promise<void> {
@@ -142,16 +146,23 @@ export class TickRunner {
     if (!due || due.tick <= (snapshot.record.settled ?? -Infinity)) return undefined;
     const { record, now: since } = snapshot;
     const { tick, work, runInContext } = due;
-    const lateRun = overtakesLateRun(record, tick, since) ? record.run : undefined;
+    const lateRun = overtakesLateRun(record, tick) ? record.run : undefined;
     const earlierAttempts = lateRun ? 0 : (record.run?.attempt ?? 0);
+    if (record.run?.isLate && earlierAttempts >= MAX_ATTEMPTS) {
+      this.#skipTicks(tick);
+      return undefined;
+    }
     if (record.run && earlierAttempts >= MAX_ATTEMPTS) {
       // Gives up only the tick of the unfinished run. A newer tick starts again with its first attempt.
       await this.#giveUp(snapshot, record.run.tick ?? tick, record.run.since);
       return undefined;
     }
-    const run = { id: randomUUID(), tick, since, attempt: earlierAttempts + 1, ...getDeadlineField(lease, since) };
+
+    const hasMaxHold = lease.settings.maxHoldMs < Infinity;
+    const run = { id: randomUUID(), tick, since, attempt: earlierAttempts + 1, ...(hasMaxHold && { isLate: false }) };
     const next = getNextFieldOfRun(record, this.job.definition.schedule, tick);
-    const text = await this.#replace(snapshot.text, { ...record, run, ...next });
+    const started = { ...record, run, ...keepOverdue(record, next) };
+    const text = await this.#replace(snapshot.text, started);
     if (text === undefined) return undefined;
     return {
       kind: 'scheduled',
@@ -159,8 +170,8 @@ export class TickRunner {
       since,
       text,
       // The run stays, so that another process takes it over.
-      interruptedRecord: { ...record, run: { ...run, attempt: run.attempt - 1 }, ...next },
-      ...(run.deadline !== undefined && { mergeableStart: run }),
+      interruptedRecord: { ...started, run: { ...run, attempt: run.attempt - 1 } },
+      ...(hasMaxHold && { mergeableStart: run }),
       getSettledRecord: (ended, outcome) => ({ settled: tick, last: { tick, since, ended, outcome }, ...next }),
       throttle: this.job.throttles.ends,
       callback: () => {
