@@ -27,9 +27,9 @@ export const DEFAULT_QUOTA: Quota = { held: 10_000, waiting: 10_000, waitingPerK
 
 /**
  * Why the ticks of a job keep waiting for its current run. `lostWithoutMaxHold` means that the run cannot be revoked
- * either, and `openRuns` is the limit on runs that have not ended.
+ * either, and `openRuns` and `openTransactions` are the limits on runs that have not ended.
  */
-export type SkipCause = 'noMaxHold' | 'lostWithoutMaxHold' | 'waitForCompletion' | 'openRuns';
+export type SkipCause = 'noMaxHold' | 'lostWithoutMaxHold' | 'waitForCompletion' | 'openRuns' | 'openTransactions';
 
 /** Receives the events that heartbeats and logs need. */
 export interface IncidentListener<Lease = object> {

@@ -47,6 +47,8 @@ const SKIP_ADVICE: Readonly<Record<SkipCause, string>> = {
     'With `waitForCompletion`, later ticks wait for it even after `maxHold`. Give its requests a timeout, or remove that option.',
   openRuns:
     'Ten runs of the job are still open here, which is the limit. Ticks resume when one of them ends. Give their requests a timeout.',
+  openTransactions:
+    'Three runs of the job are still open here, which is the limit with `transaction`, because each keeps a database connection. Ticks resume when one of them ends. Give their requests a timeout.',
 };
 
 /** Logs timeouts, lost leases, long holds and jobs that hang. Each kind is rate-limited, and the omitted lines are counted. */

@@ -33,7 +33,7 @@ export async function callWithAction(rule: JobRule, action: JobAction, callback:
 
 /** Handles one call of a `once: 'tick'` method. */
 export async function callJob(
-  { name, property, rule: { backendName } }: LockedMethod,
+  { name, property, rule: { backendName, dataSource } }: LockedMethod,
   rule: JobRule,
   self: unknown,
   body: LockCallback,
@@ -42,6 +42,8 @@ export async function callJob(
   const timer = getDeclaredTimer((self as Readonly<Record<string | symbol, Method>>)[property] as Method);
   if (!timer) throw missingScheduleError(name);
   const job = getMethodJob(locker, rule.getKey(self), rule, timer);
+  job.setHasTransaction(dataSource !== undefined);
+
   const action = takeAction(rule);
   if (action) await action(job, body);
   else if (isDirectCall(locker, job, timer)) await ringOrWarn(job, ignoreCommittedTick(body), name);

@@ -70,6 +70,11 @@ export class Job {
     this.#runner.openRuns.waitsForCompletion = isSet;
   }
 
+  /** @internal With `true`, fewer runs may stay open, because each keeps a connection of the application's pool. */
+  setHasTransaction(isSet: boolean): void {
+    this.#runner.openRuns.hasTransaction = isSet;
+  }
+
   /** @internal Called in place of {@link ring} by a timer with `waitForCompletion` whose last call has not ended. */
   onTickDropped(): void {
     const tick = this.schedule.lastDue(this.context.clock.wall() + TIMER_TOLERANCE_MS);

@@ -9,6 +9,8 @@ import type { HeldLease } from '../../lease/held-lease.js';
 
 /** Includes the current run. Each open run may keep a connection, so a job that always hangs must not collect them. */
 const MAX_OPEN_RUNS = 10;
+/** Each of these runs keeps a connection of the application's pool, which by default has ten with `pg` and `mysql2`. */
+const MAX_OPEN_TRANSACTIONS = 3;
 
 interface CurrentRun {
   readonly lease: HeldLease;
@@ -22,6 +24,8 @@ interface CurrentRun {
 export class OpenRuns {
   /** The timer's `waitForCompletion`, which forbids overlapping runs in one process. */
   waitsForCompletion = false;
+  /** Whether the job has the `transaction` option. */
+  hasTransaction = false;
   #current: CurrentRun | undefined;
   #count = 0;
 
@@ -73,6 +77,7 @@ export class OpenRuns {
       return lease.lostReason ? 'lostWithoutMaxHold' : 'noMaxHold';
     }
     if (this.waitsForCompletion) return 'waitForCompletion';
+    if (this.hasTransaction) return this.#count >= MAX_OPEN_TRANSACTIONS ? 'openTransactions' : undefined;
     return this.#count >= MAX_OPEN_RUNS ? 'openRuns' : undefined;
   }
 }
