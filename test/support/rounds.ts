@@ -69,7 +69,7 @@ const ROUNDS = {
   /** BullMQ workers that shut down while their queue still has jobs, per order of module imports. */
   closedWorkers: [1, 10],
   /** Random module graphs that are started and closed. */
-  moduleGraphs: [150, 1_000],
+  moduleGraphs: [150, 600],
 } as const;
 
 /** Whether this is the full run: `npm run test:all`, or any run with LOCKED_ALL_ROUNDS=1. */

@@ -7,11 +7,14 @@ import {
   type OnApplicationBootstrap,
   type OnApplicationShutdown,
   type OnModuleDestroy,
+  type OnModuleInit,
+  type Provider,
 } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { Cron, ScheduleModule } from '@nestjs/schedule';
 import { Leader, type Lease, Locked, LockModule, LockService, memory } from 'nestjs-locked';
 import { pollUntil } from '../../support/timing/poll-until.js';
+import { isInstalledAtLeast } from '../../support/installed-version.js';
 import { IS_NESTJS_10 } from '../../support/nestjs-version.js';
 import { boot, getResultOrCode } from '../../support/nest/application.js';
 
@@ -122,5 +125,57 @@ describe('the startup and shutdown order of LockModule', () => {
       await (await start({ module: Root, imports })).close();
       expect(events.splice(0)).toEqual(['backend closes', 'client closes']);
     }
+  });
+});
+
+describe('with a borrowed client', () => {
+  class Stock {
+    @Locked('stock')
+    async count(): Promise<string> {
+      return Promise.resolve('ran');
+    }
+  }
+
+  function createModule(providers: Provider[], exports: string[], global = false): DynamicModule {
+    @Module({})
+    class Feature {}
+    return { module: Feature, providers, exports, global };
+  }
+
+  function borrowClient(providers: Provider[], inject: string[]): DynamicModule {
+    const imports = [createModule([{ provide: 'client', useValue: {} }, ...providers], ['client'])];
+    const backend = Object.assign(memory({ singleProcess: true }), { ownsConnections: false });
+    return LockModule.forRootAsync({ imports, inject, useFactory: () => ({ backend }) });
+  }
+
+  it("binds a factory's provider in the client's module before its hook, from NestJS 12.8", async () => {
+    let result: unknown;
+    class Seed extends Stock implements OnModuleInit {
+      async onModuleInit(): Promise<void> {
+        result = await getResultOrCode(() => this.count());
+      }
+    }
+
+    const locks = borrowClient([Stock, { provide: Seed, useFactory: () => new Seed() }], ['client']);
+    await (await start({ module: Root, imports: [locks] })).close();
+
+    const isBound = IS_NESTJS_10 || isInstalledAtLeast('@nestjs/core', '12.8.0');
+    expect(result).toBe(isBound ? 'ran' : 'LOCK_NOT_BOUND');
+  });
+
+  it('lets a later global module lock in its last hook, if the options inject from another one that locks', async () => {
+    let result: unknown;
+    class Audit extends Stock implements OnApplicationShutdown {
+      async onApplicationShutdown(): Promise<void> {
+        result = await getResultOrCode(() => this.count());
+      }
+    }
+
+    const audit = createModule([Audit], [], true);
+    const settings = createModule([{ provide: 'settings', useValue: {} }, Stock], ['settings'], true);
+    const locks = borrowClient([], ['client', 'settings']);
+    await (await start({ module: Root, imports: [locks, audit, settings] })).close();
+
+    expect(result).toBe(IS_NESTJS_10 ? 'LOCK_SHUTDOWN' : 'ran');
   });
 });

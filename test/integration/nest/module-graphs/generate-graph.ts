@@ -22,7 +22,11 @@ export interface ClientPlan {
   readonly isGlobal: boolean;
   /** Whether `forRootAsync()` lists it in its `imports`. Only a global module can do without. */
   readonly isListed: boolean;
+  /** Whether the options inject the client. Only a listed module that is not global can do without. */
+  readonly isInjected: boolean;
   readonly hasLockedService: boolean;
+  /** The global features whose service one of its providers injects. */
+  readonly injects: readonly string[];
 }
 
 export interface GraphPlan {
@@ -33,12 +37,13 @@ export interface GraphPlan {
 }
 
 export function generateGraph(random: () => number): GraphPlan {
-  const client = random() < 0.5 ? generateClient(random) : undefined;
+  const hasClient = random() < 0.5;
 
   const features: FeaturePlan[] = [];
   for (let count = 2 + Math.floor(random() * 5); count > 0; count--) {
-    features.push(generateFeature(random, features, client === undefined));
+    features.push(generateFeature(random, features, !hasClient));
   }
+  const client = hasClient ? generateClient(random, features) : undefined;
 
   const imported = new Set(features.flatMap(({ imports }) => imports));
   const atRoot = features.map(({ name }) => name).filter((name) => !imported.has(name) || random() < 0.3);
@@ -53,9 +58,15 @@ export function generateGraph(random: () => number): GraphPlan {
   return { features, client, rootImports };
 }
 
-function generateClient(random: () => number): ClientPlan {
+function generateClient(random: () => number, features: readonly FeaturePlan[]): ClientPlan {
   const isGlobal = random() < 0.5;
-  return { isGlobal, isListed: !isGlobal || random() < 0.5, hasLockedService: random() < 0.5 };
+  return {
+    isGlobal,
+    isListed: !isGlobal || random() < 0.5,
+    isInjected: isGlobal || random() < 0.7,
+    hasLockedService: random() < 0.5,
+    injects: features.filter((feature) => feature.isGlobal && random() < 0.4).map(({ name }) => name),
+  };
 }
 
 function generateFeature(random: () => number, earlier: readonly FeaturePlan[], mayImportLocks: boolean): FeaturePlan {

@@ -27,6 +27,17 @@ function mayBeRefused({ client, features }: GraphPlan, { feature, hook }: HookRe
   );
 }
 
+/** A global client and a feature that injects LockService are in a cycle, in which NestJS keeps the order of imports. */
+function listStartedBeforeClient({ client, features }: GraphPlan): readonly string[] {
+  if (!client || !FOLLOWS_INJECTIONS) return [];
+
+  const injectsLocks = (name: string): boolean => {
+    const { lockStyle, injects } = features.find((feature) => feature.name === name)!;
+    return lockStyle === 'decorator' || lockStyle === 'service' || injects.some(injectsLocks);
+  };
+  return client.injects.filter((name) => !client.isGlobal || !injectsLocks(name));
+}
+
 function findViolations(plan: GraphPlan, { events, results }: GraphRun): string[] {
   const violations = results
     .filter((each) => each.result !== 'measured' && !(each.result === 'LOCK_SHUTDOWN' && mayBeRefused(plan, each)))
@@ -42,6 +53,8 @@ function findViolations(plan: GraphPlan, { events, results }: GraphRun): string[
   }
   if (plan.client) expectOrder('backend closes', 'client closes');
 
+  for (const name of listStartedBeforeClient(plan)) expectOrder(`${name} onModuleInit`, 'client logs in');
+
   return violations;
 }
 
@@ -53,13 +66,18 @@ function planFeature(name: string, plan: Partial<FeaturePlan>): FeaturePlan {
 const EXAMPLES: Record<string, GraphPlan> = {
   "the client's module has a locked service": {
     features: [],
-    client: { isGlobal: false, isListed: true, hasLockedService: true },
+    client: { isGlobal: false, isListed: true, isInjected: true, hasLockedService: true, injects: [] },
     rootImports: ['metrics', 'locks'],
   },
   "a global client's module has a locked service, and follows a global module that locks": {
     features: [planFeature('audit', { isGlobal: true, lockStyle: 'decorator' })],
-    client: { isGlobal: true, isListed: true, hasLockedService: true },
+    client: { isGlobal: true, isListed: true, isInjected: true, hasLockedService: true, injects: [] },
     rootImports: ['metrics', 'audit', 'client', 'locks'],
+  },
+  "the client's module has a locked service, and injects from a later global module": {
+    features: [planFeature('secrets', { isGlobal: true })],
+    client: { isGlobal: false, isListed: true, isInjected: true, hasLockedService: true, injects: ['secrets'] },
+    rootImports: ['metrics', 'locks', 'secrets'],
   },
   'an earlier global module locks in its hooks': {
     features: [planFeature('audit', { isGlobal: true, lockStyle: 'moduleRef' })],

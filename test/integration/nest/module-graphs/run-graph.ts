@@ -45,7 +45,7 @@ export class GraphRun {
     if (client) {
       const clientModule = this.#createClientModule(client);
       modules.set('client', clientModule);
-      modules.set('locks', this.#borrowClient(client.isListed ? [clientModule] : []));
+      modules.set('locks', this.#borrowClient(client, clientModule));
     } else {
       modules.set('locks', LockModule.forRoot({ backend: this.#backend }));
     }
@@ -61,15 +61,23 @@ export class GraphRun {
   }
 
   /** Imitates a backend on the application's client, such as `redis({ client })`. */
-  #borrowClient(imports: Import[]): Import {
+  #borrowClient({ isListed, isInjected }: ClientPlan, clientModule: Import): Import {
     const close = () => Promise.resolve(void this.events.push('backend closes'));
     const backend = Object.assign(this.#backend, { ownsConnections: false, close });
-    return LockModule.forRootAsync({ imports, inject: ['client'], useFactory: () => ({ backend }) });
+    return LockModule.forRootAsync({
+      imports: isListed ? [clientModule] : [],
+      inject: isInjected ? ['client'] : [],
+      useFactory: () => ({ backend }),
+    });
   }
 
-  #createClientModule({ isGlobal, hasLockedService }: ClientPlan): Import {
+  #createClientModule({ isGlobal, hasLockedService, injects }: ClientPlan): Import {
     const client = { onApplicationShutdown: () => this.events.push('client closes') };
-    const providers: Provider[] = [{ provide: 'client', useValue: client }];
+    const login = { onModuleInit: () => this.events.push('client logs in') };
+    const providers: Provider[] = [
+      { provide: 'client', useValue: client },
+      { provide: 'login', inject: [...injects], useFactory: () => login },
+    ];
     if (hasLockedService) providers.push(Stock);
     return createModule({ name: 'client', isGlobal, isDynamic: false }, [], providers);
   }
