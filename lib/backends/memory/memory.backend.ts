@@ -127,6 +127,8 @@ export class MemoryBackend implements LockBackend {
   freed(key: string, signal: AbortSignal, _since?: number, wish = EXCLUSIVE): Promise<void> {
     const now = this.#clock.mono();
     const entry = this.#getLiveEntry(key, now);
+    // An expiry wakes nobody. A shared request would retry without end behind an exclusive waiter that still sleeps.
+    if (!entry) this.#wakeWaiters(key);
     if (signal.aborted || !entry || this.#getWaitMs(key, entry, wish, now) === undefined) return Promise.resolve();
     return new Promise((resolve) => {
       const waiters = this.#waiters.get(key) ?? new Set();

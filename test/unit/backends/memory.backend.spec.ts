@@ -1,7 +1,10 @@
 import { randomUUID } from 'node:crypto';
+import { setImmediate } from 'node:timers/promises';
+import { jest } from '@jest/globals';
 import { memory, MemoryBackend } from '../../../lib/backends/memory/index.js';
 import { type Hold, isBusy, type LockBackend } from '../../../lib/core/contract/backend.js';
 import { LockOptionsError } from '../../../lib/core/contract/errors.js';
+import { Locker } from '../../../lib/core/locker.js';
 import { FakeClock } from '../../../lib/testing/index.js';
 
 const signal = new AbortController().signal;
@@ -101,6 +104,39 @@ describe('memory()', () => {
     );
     expect(backend.size).toBe(3_000);
     expect(await Promise.all(held.map((hold) => hold.release({ used: 1 })))).not.toContain(false);
+    expect(backend.size).toBe(0);
+  });
+});
+
+describe('a key whose shared hold has ended while a writer still waits', () => {
+  it.each([
+    ['has expired during a blocked event loop', false],
+    ['was kept for a while after its release', true],
+  ])('goes to the writer and then to a new permit, without a timer, if the hold %s', async (_, isReleased) => {
+    const clock = new FakeClock();
+    const backend = new MemoryBackend(clock);
+    const locker = new Locker(backend, { clock });
+    const request = { key: 'k', owner: 'reader', leaseMs: 2_000, turns: 1, mayWait: false, signal };
+    const hold = (await backend.acquire({ ...request, mode: 'shared' })) as Hold;
+    const order: string[] = [];
+    const writer = locker.using('k', () => order.push('writer'));
+    await setImmediate();
+
+    if (isReleased) await hold.release({ used: 1, keepMs: 100 });
+    clock.block(isReleased ? 100 : 2_500);
+
+    // An endless loop of microtasks would hang Jest, so the backend stops replying after a few wake-ups.
+    const freed = backend.freed.bind(backend);
+    let remainingWaits = 10;
+    jest
+      .spyOn(backend, 'freed')
+      .mockImplementation((...args) => (remainingWaits-- > 0 ? freed(...args) : new Promise(() => undefined)));
+    const permit = locker.using('k', { permits: 3 }, () => order.push('permit'));
+    await setImmediate();
+
+    expect(order).toEqual(['writer', 'permit']);
+    await Promise.all([writer, permit]);
+    await locker.close();
     expect(backend.size).toBe(0);
   });
 });
