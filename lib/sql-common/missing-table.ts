@@ -11,7 +11,8 @@ const TABLES = {
   marks: {
     purpose:
       'It is needed by `once`, by claims, by inspection and revoking, by the store for @nestjs/locks, and by shared locks on MySQL and MariaDB.',
-    sources: 'the TypeORM migration CreateMarks1767225600002, the entity markEntity() or the SQL from markTableDdl()',
+    sources:
+      'the TypeORM migration CreateMarks1767225600002, the entity markEntity(), or the SQL from markTableDdl() or `npx nestjs-locked schema --url <backend URL>`',
   },
 };
 
@@ -51,7 +52,7 @@ export function describeDroppedTable(driverMessage: unknown): string {
 interface MissingTable {
   /** Default: the marks table if the name ends with its suffix, otherwise the lock table. */
   readonly table?: keyof typeof TABLES;
-  /** Whether the option `createTable` would create the table. */
+  /** Whether the backend has the option `createTable`. */
   readonly hasCreateOption: boolean;
 }
 
@@ -65,12 +66,16 @@ export function describeMissingTable(driverMessage: unknown, { table, hasCreateO
   const kind = table ?? (name?.endsWith(MARK_TABLE_SUFFIX) === true ? 'marks' : 'lock');
   const { purpose, sources } = TABLES[kind];
   const subject = name === undefined ? `The ${kind} table` : `The ${kind} table \`${name}\``;
-  const fix = hasCreateOption
-    ? `Set \`createTable: true\`, or create it with ${sources}.`
-    : `Create it with ${sources}.`;
+  // The option creates a missing marks table only when the application uses it, which does not help the CLI.
+  const fix =
+    hasCreateOption && kind === 'lock'
+      ? `Set \`createTable: true\`, or create it with ${sources}.`
+      : `Create it with ${sources}.`;
   const defaultName = kind === 'marks' ? DEFAULT_TABLE + MARK_TABLE_SUFFIX : DEFAULT_TABLE;
   const isCustom = name !== undefined && name.split('.').at(-1) !== defaultName;
-  const note = isCustom ? ' Set your `table` option in a subclass of the migration, or pass it to the function.' : '';
+  const note = isCustom
+    ? ' Set your `table` option in a subclass of the migration, or pass it to the function, or to the CLI as --table.'
+    : '';
   const lacksSchema = POSTGRES_NAME.test(String(driverMessage)) && name?.includes('.') === false;
   return `${subject} does not exist. ${purpose} ${fix}${note}${lacksSchema ? SCHEMA_ADVICE : ''}`;
 }

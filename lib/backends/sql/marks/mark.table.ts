@@ -31,7 +31,7 @@ const NO_EXPIRY_MS = 1e15;
 
 /**
  * The marks table, which stores small compare-and-set records. Plain locks do not need it, so it is prepared on first
- * use. With `createTable`, the backend has already tried to create it when it opened.
+ * use. A backend that has created the lock table has already tried to create this one too.
  *
  * At startup, a job with `once: 'tick'` waits up to 10 s for a missing marks table, whereas `LockedStore` only warns.
  */

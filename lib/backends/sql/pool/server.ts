@@ -61,9 +61,11 @@ export async function closeOnError<T>(check: Promise<T>, close: () => Promise<un
   }
 }
 
-/** The driver's error codes for the expected failures of CREATE TABLE. */
+/** The driver's error codes for the expected failures while a table is created. */
 interface CreateTableErrorCodes {
-  /** The role lacks the CREATE privilege. */
+  /** The table does not exist yet. */
+  readonly missing: readonly string[];
+  /** The role lacks a privilege. */
   readonly forbidden: readonly string[];
   /** Another process has just created the table. */
   readonly existing: readonly string[];
@@ -79,14 +81,23 @@ interface TableSpec {
   readonly createErrors: CreateTableErrorCodes;
 }
 
-/** Creates the table if `ddl` is given, and checks that it exists and that this role may read and write it. */
-export async function prepareTable(run: RunSql, { table, column, ddl, createErrors }: TableSpec): Promise<void> {
+/**
+ * Creates the table if `ddl` is given, and checks that it exists and that this role may read and write it.
+ *
+ * @returns whether the table is new
+ */
+export async function prepareTable(run: RunSql, { table, column, ddl, createErrors }: TableSpec): Promise<boolean> {
+  const isNew = ddl !== undefined && !(await isReadable(run, table, createErrors));
+  // Also for a readable table: PostgreSQL may have found that one in a later schema of the search path.
   const createError = ddl === undefined ? undefined : await tryCreateTable(run, ddl, createErrors);
-  await checkPrivileges(run, table, column, createError);
+  if (ddl === undefined || isNew) await checkReadable(run, table, createError);
+  await checkWritable(run, table, column);
+  return isNew;
 }
 
 /**
- * Creates the marks table when the backend opens, so that other processes, such as the CLI, find it.
+ * Creates the marks table together with a new lock table, so that other processes, such as the CLI, find it. An existing
+ * database may expect it from a migration, or from another role, which must then own it.
  *
  * Plain locks do not need that table, so this must not fail their startup. The table's first use repeats the statement,
  * and reports its error. A statement that is slow, for example behind an open migration, continues in the background.
@@ -124,13 +135,18 @@ async function tryCreateTable(
   return undefined;
 }
 
-/**
- * Runs statements that match no rows, so that a missing privilege is reported at startup instead of at the first
- * release.
- *
- * @param createError the privilege error of CREATE TABLE, if there was one
- */
-async function checkPrivileges(run: RunSql, table: string, column: string, createError: unknown): Promise<void> {
+async function isReadable(run: RunSql, table: string, { missing, forbidden }: CreateTableErrorCodes): Promise<boolean> {
+  try {
+    await checkReadable(run, table);
+    return true;
+  } catch (error) {
+    if (![...missing, ...forbidden].includes(String(unwrapDriverError(error).code))) throw error;
+    return false;
+  }
+}
+
+/** @param createError the privilege error of CREATE TABLE, if there was one */
+async function checkReadable(run: RunSql, table: string, createError?: unknown): Promise<void> {
   try {
     await run(`SELECT 1 FROM ${table} WHERE 1 = 0`);
   } catch (error) {
@@ -138,6 +154,13 @@ async function checkPrivileges(run: RunSql, table: string, column: string, creat
     const message = `The table ${table} is missing or not readable, and this role may not create it. Create it with a migration, or grant the CREATE privilege.`;
     throw new LockBackendError(message, { outcome: 'not-applied', cause: createError });
   }
+}
+
+/**
+ * Runs statements that match no rows, so that a missing privilege is reported at startup instead of at the first
+ * release.
+ */
+async function checkWritable(run: RunSql, table: string, column: string): Promise<void> {
   await run(`INSERT INTO ${table} SELECT * FROM ${table} WHERE 1 = 0`);
   await run(`UPDATE ${table} SET ${column} = ${column} WHERE 1 = 0`);
   await run(`DELETE FROM ${table} WHERE 1 = 0`);

@@ -28,7 +28,7 @@ import { WakeChannel } from './wake-channel.js';
 
 const MIN_VERSION = 13;
 
-const CREATE_TABLE_ERRORS = { forbidden: ['42501'], existing: ['23505', '42P07', '42710'] };
+const CREATE_TABLE_ERRORS = { missing: ['42P01'], forbidden: ['42501'], existing: ['23505', '42P07', '42710'] };
 
 const NO_NOTIFICATIONS_WARNING =
   'PostgreSQL notifications do not arrive, probably because of a pooler in transaction mode such as PgBouncer, so waiters poll instead. Set `listen` to a URL that connects directly to the server, or set `listen: false` to silence this warning.';
@@ -72,10 +72,11 @@ export class PostgresDialect implements Dialect {
       types: TYPE_PARSERS,
     });
     const pool = new PostgresPool(driverPool, timeoutMs, this.#abandoned);
-    const checked = this.#checkServer(pool).then(() => this.#checkNotify(pool));
-    const canNotify = await closeOnError(checked, () => driverPool.end());
+    const close = () => driverPool.end();
+    const { isTableNew } = await closeOnError(this.#checkServer(pool), close);
+    const canNotify = await closeOnError(this.#checkNotify(pool), close);
 
-    if (this.settings.createTable) {
+    if (isTableNew) {
       const ddl = buildMarkTableDdl(this.#markTable, postgresMarkDialect);
       await createMarkTableEarly((text) => pool.query({ text }), ddl, openedAt, operationTimeoutMs);
     }
@@ -167,26 +168,29 @@ export class PostgresDialect implements Dialect {
     }
   }
 
-  async #prepareTable(pool: PostgresPool, table: string, column: string, ddl: string): Promise<void> {
+  /** @returns whether the table is new */
+  async #prepareTable(pool: PostgresPool, table: string, column: string, ddl: string): Promise<boolean> {
     const run = (text: string) => pool.query({ text });
     const createDdl = this.settings.createTable ? ddl : undefined;
-    await prepareTable(run, { table, column, ddl: createDdl, createErrors: CREATE_TABLE_ERRORS });
+    const isNew = await prepareTable(run, { table, column, ddl: createDdl, createErrors: CREATE_TABLE_ERRORS });
     const hidden = await run(buildHiddenTableQuery(table)).catch((error: unknown) => {
       // A PostgreSQL-compatible server may have no row-level security.
       if (!['permanent', 'unprepared'].includes(diagnosePostgres(error).kind)) throw error;
     });
-    if (!hidden?.rows.length) return;
-    this.settings.onWarning(
-      'sql-row-level-security',
-      `Row-level security is enabled on ${table}, and hides its rows. This is unsafe: writes fail, and reads such as getClaim() find nothing. ${ROW_SECURITY_ADVICE}`,
-    );
+    if (hidden?.rows.length) {
+      this.settings.onWarning(
+        'sql-row-level-security',
+        `Row-level security is enabled on ${table}, and hides its rows. This is unsafe: writes fail, and reads such as getClaim() find nothing. ${ROW_SECURITY_ADVICE}`,
+      );
+    }
+    return isNew;
   }
 
   /**
    * Prepares the lock table and checks the server's configuration, so that a problem is reported before the first lock.
    */
-  async #checkServer(pool: PostgresPool): Promise<void> {
-    await this.#prepareTable(pool, this.#table, 'owner', lockTableDdl(this.#table));
+  async #checkServer(pool: PostgresPool): Promise<{ isTableNew: boolean }> {
+    const isTableNew = await this.#prepareTable(pool, this.#table, 'owner', lockTableDdl(this.#table));
     const { rows } = await pool.query({
       text: `SELECT current_setting('server_version_num')::int / 10000, getdatabaseencoding(), current_setting('synchronous_commit')`,
     });
@@ -209,6 +213,7 @@ export class PostgresDialect implements Dialect {
         'synchronous_commit is off. After a PostgreSQL crash, the latest grants can be lost, and a lock that is still held can be granted again. Turn it on for the role that the locks use.',
       );
     }
+    return { isTableNew };
   }
 }
 

@@ -3,6 +3,7 @@ import { lockTableDdl, markTableDdl, typeorm } from 'nestjs-locked/typeorm';
 import { runCli } from '../../../support/cli/cli-process.js';
 import { LockFile } from '../../../support/fixtures/sqlite-lock-file.js';
 import { boot } from '../../../support/nest/application.js';
+import { LOCKER } from '../../../support/servers/sql-accounts.js';
 import { type SqlServer, startSqlServer } from '../../../support/servers/sql-server.js';
 
 /** The startup waits for the marks table for a share of this, so a stall of the machine does not decide a test. */
@@ -38,11 +39,58 @@ describe.each(['postgres', 'mariadb'] as const)('createTable on %s, with only sh
     expect(await runCli(['list', '--url', server.adminUrl, '--table', 'plain'])).toMatchObject({ code: 0 });
   }, 60_000);
 
-  it('creates it through TypeORM, also if the lock table exists', async () => {
-    await server.createTable(lockTableDdl(engine, 'orm'), 'orm');
+  it('creates it through TypeORM', async () => {
     await lockOnce({ backend: typeorm({ url: server.adminUrl, table: 'orm', createTable: true }), ...PATIENT });
     expect(await hasTable('orm_marks')).toBe(true);
   }, 60_000);
+
+  it('leaves it to a later migration without IF NOT EXISTS if the lock table exists', async () => {
+    await server.createTable(lockTableDdl(engine, 'generated'), 'generated');
+    await lockOnce({ backend: withCreateTable(server.adminUrl, 'generated'), ...PATIENT });
+    await server.administer((query) => query(markTableDdl(engine, 'generated').replace('IF NOT EXISTS ', '')));
+    expect(await hasTable('generated_marks')).toBe(true);
+  }, 60_000);
+
+  it('leaves it to the role that first uses it if the lock table exists', async () => {
+    await server.createTable(lockTableDdl(engine, 'roles'), 'roles');
+    const grant = engine === 'postgres' ? 'CREATE ON SCHEMA public' : 'ALL ON roles_marks';
+    await server.administer((query) => query(`GRANT ${grant} TO ${LOCKER.username}`));
+    const backend = typeorm({ url: server.url, table: 'roles', createTable: true });
+    try {
+      await lockOnce({ backend: withCreateTable(server.adminUrl, 'roles'), ...PATIENT });
+      backend.setOperationTimeout?.(30_000);
+      expect(await backend.marks!.read('job')).toMatchObject({ text: undefined });
+    } finally {
+      await backend.close!();
+      await server.administer((query) => query(`REVOKE ${grant} FROM ${LOCKER.username}`));
+    }
+  }, 60_000);
+
+  it('lets the CLI give advice that works if only the lock table exists', async () => {
+    await server.createTable(lockTableDdl(engine, 'advised'), 'advised');
+    const target = ['--url', `${server.adminUrl}?createTable=true`, '--table', 'advised'];
+    const [list, doctor] = await Promise.all([runCli(['list', ...target]), runCli(['doctor', ...target])]);
+    expect(list.code).toBe(69);
+    expect(list.stdout + doctor.stdout).not.toContain('createTable');
+    expect(list.stdout.replaceAll(/\s+/g, ' ')).toMatch(/`npx nestjs-locked schema --url <backend URL>`.* as --table/);
+    expect(doctor.stdout).toContain('advised_marks');
+
+    const { stdout: script } = await runCli(['schema', ...target]);
+    await server.administer(async (query) => {
+      for (const statement of script.trim().split('\n\n')) await query(statement);
+    });
+    expect(await runCli(['list', ...target])).toMatchObject({ code: 0 });
+  }, 60_000);
+
+  if (engine === 'postgres') {
+    it('creates a lock table in the first schema of the search path, although a later one has its own', async () => {
+      await server.createTable(lockTableDdl(engine, 'tenants'), 'tenants');
+      await server.administer((query) => query('CREATE SCHEMA tenant'));
+      const searchPath = encodeURIComponent('-c search_path=tenant,public');
+      await lockOnce({ backend: `${withCreateTable(server.adminUrl, 'tenants')}&options=${searchPath}`, ...PATIENT });
+      expect(await server.administer((query) => query('SELECT 1 FROM tenant.tenants'))).toHaveLength(1);
+    }, 60_000);
+  }
 
   it('starts several instances at once', async () => {
     const backend = withCreateTable(server.adminUrl, 'fleet');
@@ -60,7 +108,6 @@ describe.each(['postgres', 'mariadb'] as const)('createTable on %s, with only sh
   }, 60_000);
 
   it('starts while a migration blocks the statement', async () => {
-    await server.createTable(lockTableDdl(engine, 'blocked'), 'blocked');
     await server.administer(async (query) => {
       await query('BEGIN');
       await query(markTableDdl(engine, 'blocked'));
