@@ -86,8 +86,8 @@ function waitForAll(subjects: readonly Subject[]): Promise<unknown> | undefined 
 }
 
 function listJoinedLeases(leases: readonly InternalLease[]): InternalLease[] {
-  const reentrant = new Map(leases.filter(({ isReentrant }) => isReentrant).map((lease) => [lease.storeKey, lease]));
-  if (reentrant.size === 0) return [];
+  const joined = new Set(leases.flatMap((lease) => lease.listOuterLeases()));
+  if (joined.size === 0) return [];
   const enclosing = listScopes().flatMap((scope) => scope.leases);
-  return enclosing.filter((outer) => reentrant.get(outer.storeKey)?.isNestedIn(outer));
+  return enclosing.filter((outer) => joined.has(outer));
 }

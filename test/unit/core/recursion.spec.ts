@@ -1,7 +1,9 @@
 // bench/recursion measures the CPU time. These tests count the work, and check what the shortcuts rely on.
 import { jest } from '@jest/globals';
+import { startLingering, waitForNestedLingering } from '../../../lib/core/call/lingering-leases.js';
 import { HeldLease } from '../../../lib/core/lease/held-lease.js';
 import type { InternalLease } from '../../../lib/core/lease/internal-lease.js';
+import { getLeaseScope, listLeases } from '../../../lib/core/lease/lease-scope.js';
 import { joinLease } from '../../../lib/core/lease/reentrant-lease.js';
 import { failure, Fixture, gate, NO_LEAKS, watch } from '../../support/core/fixture.js';
 
@@ -69,6 +71,21 @@ describe('a recursion on one key', () => {
       expect(leases.map(({ isFinished }) => isFinished)).toEqual([true, true, true, true]);
       expect(leases.map(({ state }) => state)).toEqual(Array(4).fill(stateAfter));
       expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
+    });
+  });
+
+  it('lets every joined lease wait for a lingering one, without a walk through the chain for each', async () => {
+    await descend(50, async (lease) => {
+      const joined = listLeases(getLeaseScope()).slice(1);
+      const isNestedIn = jest.spyOn(lease, 'isNestedIn');
+      const stopLingering = startLingering([lease]);
+      const waits = joined.map((outer) => waitForNestedLingering([outer]));
+      const ownWait = waitForNestedLingering([lease]);
+      stopLingering();
+
+      expect(waits).toEqual(Array(49).fill(expect.any(Promise)));
+      expect(ownWait).toBeUndefined();
+      expect(isNestedIn.mock.calls.length).toBe(0);
     });
   });
 
