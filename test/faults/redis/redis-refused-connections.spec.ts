@@ -81,6 +81,25 @@ describe.each(firstInQuickRun(DRIVERS))('%s', (_name, driver) => {
     await expectOutage(openRedis({ client }, driver), /^([^.]*\. )?[^.]*maxclients/).finally(() => client.disconnect());
   });
 
+  it.each([
+    ['wrong', 'wrong-secret'],
+    ['missing', undefined],
+  ])("names the password if that of the user's client is %s", async (_, password) => {
+    await onlyClient.config('SET', 'maxclients', '100');
+    await onlyClient.config('SET', 'requirepass', 'secret');
+    const client = new driver.Redis(url, { password, disconnectTimeout: 0 }).on('error', () => undefined);
+    const locker = new Locker(openRedis({ client }, driver), { operationTimeout: '5s' });
+
+    try {
+      await expect(locker.ping()).rejects.toThrow(/^([^.]*\. )?[^.]*password/);
+    } finally {
+      await locker.close();
+      client.disconnect();
+      await onlyClient.config('SET', 'requirepass', '');
+      await onlyClient.config('SET', 'maxclients', '1');
+    }
+  });
+
   it('reports protected mode (imitated, because it never refuses a local client)', async () => {
     const imitation = createServer((socket) => {
       socket.on('error', () => undefined).resume();
