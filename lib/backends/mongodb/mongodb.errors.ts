@@ -76,11 +76,6 @@ export function isTimeLimitExceeded(error: unknown): boolean {
   return code === MAX_TIME_MS_EXPIRED || name === 'MongoOperationTimeoutError';
 }
 
-/** Whether this result of `toBackendError` means that the driver has closed a silent connection. */
-export function isNetworkTimeout(error: unknown): boolean {
-  return error instanceof LockBackendError && (Object(error.cause) as DriverError).name === 'MongoNetworkTimeoutError';
-}
-
 /** Whether the server lacks a command, a stage or an operator. */
 export function isUnsupported({ code }: DriverError): boolean {
   return UNSUPPORTED_CODES.has(code as number);

@@ -30,11 +30,9 @@ export interface MongodbLockOptions extends CompareAndSwapOptions {
   /**
    * A `mongodb://` or `mongodb+srv://` connection string. The backend opens and closes a client of its own.
    *
-   * Unless the URL sets them, the server selection timeout is 0.75 × `operationTimeout`, the connect timeout is
-   * `operationTimeout`, and the socket and wait queue timeouts are 2.5 × `operationTimeout`. If the URL has
-   * `loadBalanced=true` or a `serverSelectionTimeoutMS` above `operationTimeout`, the connect timeout is 2.5 × too.
-   *
-   * The connections keep the process alive until the application closes.
+   * Unless the URL sets them, the server selection timeout is 0.75 × `operationTimeout`, and the connect, socket and
+   * wait queue timeouts are 2.5 × `operationTimeout`. The connections keep the process alive until the application
+   * closes.
    */
   readonly url?: string | undefined;
   /** The application's `MongoClient`. Locks share its connection pool. The backend never closes it. */

@@ -5,30 +5,14 @@ import { TIMEOUT_SHARES } from '../../core/contract/timeout-shares.js';
 
 export type MongoClientClass = new (url: string, options: MongoClientOptions) => MongoClient;
 
-/** The parameters of a URL, by their lower-case names. */
-type UrlParameters = ReadonlyMap<string, string>;
-
-/**
- * A client connects only if its first handshake ends within the server selection timeout, so the connect timeout need not
- * be any longer. A URL can raise that timeout or disable it with 0, and behind a load balancer it does not apply.
- */
-function allowsSlowHandshake(timeoutMs: number, parameters: UrlParameters): boolean {
-  if (parameters.get('loadbalanced') === 'true') return true;
-
-  const selectionTimeout = parameters.get('serverselectiontimeoutms');
-  if (selectionTimeout === undefined) return false;
-
-  const selectionMs = Number.parseInt(selectionTimeout, 10);
-  return selectionMs === 0 || selectionMs > timeoutMs;
-}
-
 /** Applied unless the URL has the same parameter. The driver's own timeouts are longer than a lease, or infinite. */
-function getDefaults(timeoutMs: number, parameters: UrlParameters): MongoClientOptions {
+function getDefaults(timeoutMs: number): MongoClientOptions {
   const longerMs = Math.ceil(TIMEOUT_SHARES.mongodbDriver * timeoutMs);
   return {
     appName: 'nestjs-locked',
-    // The driver opens only two connections at a time, so two handshakes that hang block every retry for this long.
-    connectTimeoutMS: allowsSlowHandshake(timeoutMs, parameters) ? longerMs : timeoutMs,
+    // Two handshakes that hang block the pool for this long. A shorter timeout would fail the slow ones too, and with a
+    // higher `maxConnecting`, more requests would wait for a slow handshake instead of taking an open connection.
+    connectTimeoutMS: longerMs,
     serverSelectionTimeoutMS: Math.ceil(TIMEOUT_SHARES.mongodbServerSelection * timeoutMs),
     socketTimeoutMS: longerMs,
     waitQueueTimeoutMS: longerMs,
@@ -47,8 +31,8 @@ export function createClient(Client: MongoClientClass, text: unknown, timeoutMs 
   if (!/^mongodb(\+srv)?:\/\//.test(url))
     throw new LockOptionsError('url', 'must start with mongodb:// or mongodb+srv://.');
   const query = url.split('?')[1] ?? '';
-  const given = new Map([...new URLSearchParams(query)].map(([name, value]) => [name.toLowerCase(), value]));
-  const defaults = Object.entries(getDefaults(timeoutMs, given)).filter(([name]) => !given.has(name.toLowerCase()));
+  const given = new Set([...new URLSearchParams(query).keys()].map((name) => name.toLowerCase()));
+  const defaults = Object.entries(getDefaults(timeoutMs)).filter(([name]) => !given.has(name.toLowerCase()));
   try {
     // The backend has its own retries, and retryable writes would make the server store a copy of each document.
     return new Client(url, { ...Object.fromEntries(defaults), retryWrites: false });

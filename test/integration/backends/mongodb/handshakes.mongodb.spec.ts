@@ -1,9 +1,10 @@
-/* The connect timeout must end a handshake that hangs, but not one that is slow. The server has TLS and a login. */
+/* The defaults must allow slow handshakes, and a URL can end those that hang sooner. The server has TLS and a login. */
 import { MongoClient, type MongoClientOptions } from 'mongodb';
 import { openMongodb } from '../../../../lib/backends/mongodb/mongodb.options.js';
 import { OPERATION_TIMEOUT_MS } from '../../../../lib/core/contract/deadline.js';
 import { Locker } from '../../../../lib/core/index.js';
 import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
+import type { Packet } from '../../../support/proxy/toxic.js';
 import { latency } from '../../../support/proxy/toxics.js';
 import { CertificateAuthority } from '../../../support/security/certificate-authority.js';
 import { MongodbServer } from '../../../support/servers/mongodb-server.js';
@@ -11,7 +12,7 @@ import { blockEventLoop } from '../../../support/timing/block-event-loop.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
 
 const TIMEOUT_MS = 60_000;
-/** Longer than the default connect timeout, and shorter than the driver's other timeouts. */
+/** Longer than the operation timeout, and shorter than the default connect timeout. */
 const SLOW_STEP_MS = OPERATION_TIMEOUT_MS + 200;
 
 let authority: CertificateAuthority;
@@ -55,11 +56,22 @@ function createLocker(query = '', observe?: (client: MongoClient) => void): Lock
   return new Locker(openMongodb({ url: proxy.url + query }, ObservedClient));
 }
 
+/** Delays the first packet of every connection that opens from now on. */
+function delayNewConnections(delayMs: number): void {
+  let isNew = false;
+  proxy.add(() => {
+    let packets = 0;
+    const transform = (packet: Packet): Packet[] => [{ ...packet, at: packet.at + (packets++ ? 0 : delayMs) }];
+    return isNew ? { toServer: { transform } } : {};
+  });
+  isNew = true;
+}
+
 it(
-  'ends two handshakes that hang before it gives up on an older request, and then connects again',
+  'with connectTimeoutMS=2000, ends two handshakes that hang before an older request, and then connects again',
   async () => {
     const events: string[] = [];
-    locker = createLocker('', (client) => {
+    locker = createLocker('&connectTimeoutMS=2000', (client) => {
       client.on('connectionCreated', ({ connectionId }) => events.push(`opening ${String(connectionId)}`));
       client.on('connectionClosed', ({ connectionId }) => events.push(`closed ${String(connectionId)}`));
     });
@@ -85,7 +97,7 @@ it(
 );
 
 it(
-  'connects to a distant server, although the whole login takes longer than the connect timeout',
+  'connects to a distant server, although the whole login takes longer than the operation timeout',
   async () => {
     let loginMs = 0;
     locker = createLocker('', (client) => {
@@ -111,13 +123,46 @@ it(
   'waits for a slow step of a handshake if the URL allows more time to select a server',
   async () => {
     locker = createLocker('&serverSelectionTimeoutMS=30000');
-    // Delays the first packet of every connection.
-    proxy.add(() => {
-      let packets = 0;
-      return { toServer: { transform: (packet) => [{ ...packet, at: packet.at + (packets++ ? 0 : SLOW_STEP_MS) }] } };
-    });
+    delayNewConnections(SLOW_STEP_MS);
 
     await expect(locker.backend.ping()).resolves.toBeUndefined();
+  },
+  TIMEOUT_MS,
+);
+
+it(
+  'starts if the handshakes of the pool are slow',
+  async () => {
+    // The server has been selected by then, through a connection that is not part of the pool.
+    locker = createLocker('', (client) => client.once('connectionCreated', () => delayNewConnections(SLOW_STEP_MS)));
+
+    await expect(locker.backend.ping()).resolves.toBeUndefined();
+  },
+  TIMEOUT_MS,
+);
+
+it(
+  'grows the pool with two slow handshakes at a time, and keeps its calls and leases',
+  async () => {
+    const events: string[] = [];
+    locker = createLocker('', (client) => {
+      client.on('connectionCreated', () => events.push('opening'));
+      client.on('connectionReady', () => events.push('ready'));
+      client.on('connectionClosed', () => events.push('closed'));
+    });
+    await locker.backend.ping();
+    const lease = await locker.acquire('held');
+    events.length = 0;
+
+    delayNewConnections(SLOW_STEP_MS);
+    const keys = ['a', 'b', 'c', 'd', 'e', 'f'];
+    const results = await Promise.all(keys.map((key) => locker.using(`growing:${key}`, { wait: '20s' }, () => key)));
+    await pollUntil('a handshake has ended', () => Promise.resolve(events.some((event) => event !== 'opening')));
+
+    // A request stays with the handshake that it has started, so more handshakes would delay more requests.
+    expect(events.slice(0, 3)).toEqual(['opening', 'opening', 'ready']);
+    expect(results).toEqual(keys);
+    expect(await lease.release()).toEqual({ released: true });
   },
   TIMEOUT_MS,
 );

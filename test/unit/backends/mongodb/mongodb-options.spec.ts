@@ -34,17 +34,6 @@ describe('the options of the MongoDB backend', () => {
     expect(options).toMatchObject({ connectTimeoutMS: 9_000, serverSelectionTimeoutMS: 1_500, retryWrites: false });
   });
 
-  it.each([
-    ['', 2_000],
-    ['serverSelectionTimeoutMS=2000', 2_000],
-    ['loadBalanced=false', 2_000],
-    ['serverselectiontimeoutms=2001', 5_000],
-    ['serverSelectionTimeoutMS=0', 5_000],
-    ['loadBalanced=true', 5_000],
-  ])('sets the connect timeout for the query %j to %i ms', (query, connectTimeoutMS) => {
-    expect(createClient(MongoClient, `mongodb://db/shop?${query}`).options).toMatchObject({ connectTimeoutMS });
-  });
-
   it("derives the driver's timeouts from `operationTimeout`", async () => {
     const created: MongoClient[] = [];
     class UnconnectedClient extends MongoClient {
@@ -56,7 +45,11 @@ describe('the options of the MongoDB backend', () => {
     const locker = new Locker(openMongodb({ url: ` ${URL}\r` }, UnconnectedClient), { operationTimeout: '10s' });
     await expect(locker.ping()).rejects.toMatchObject({ code: 'LOCK_BACKEND' });
     await locker.close();
-    expect(created[0]?.options).toMatchObject({ serverSelectionTimeoutMS: 7_500, socketTimeoutMS: 25_000 });
+    expect(created[0]?.options).toMatchObject({
+      connectTimeoutMS: 25_000,
+      serverSelectionTimeoutMS: 7_500,
+      socketTimeoutMS: 25_000,
+    });
   });
 
   it('rejects an unknown parameter of the URL', () => {
