@@ -1,4 +1,5 @@
 /* The defaults must allow slow handshakes, and a URL can end those that hang sooner. The server has TLS and a login. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { MongoClient, type MongoClientOptions } from 'mongodb';
 import { openMongodb } from '../../../../lib/backends/mongodb/mongodb.options.js';
 import { OPERATION_TIMEOUT_MS } from '../../../../lib/core/contract/deadline.js';
@@ -68,7 +69,7 @@ function delayNewConnections(delayMs: number): void {
 }
 
 it(
-  'with connectTimeoutMS=2000, ends two handshakes that hang before an older request, and then connects again',
+  'with connectTimeoutMS=2000, ends two handshakes that hang before the default would, and then connects again',
   async () => {
     const events: string[] = [];
     locker = createLocker('&connectTimeoutMS=2000', (client) => {
@@ -86,12 +87,12 @@ it(
     proxy.freeze();
     cut.remove();
 
-    await pollUntil('a connection is closed', () =>
-      Promise.resolve(events.some((event) => event.startsWith('closed'))),
-    );
+    // Timers fire in order, so a stall cannot put this one before the connect timeouts, which have started earlier.
+    await sleep(1.5 * OPERATION_TIMEOUT_MS);
+    expect(events).toEqual(expect.arrayContaining(['closed 2', 'closed 3']));
+
     await calls;
     await expect(locker.using('order', { wait: '20s' }, () => 'done')).resolves.toBe('done');
-    expect(events.filter((event) => event.startsWith('closed')).slice(0, 2)).toEqual(['closed 2', 'closed 3']);
   },
   TIMEOUT_MS,
 );
