@@ -42,6 +42,8 @@ export interface IncidentListener<Lease = object> {
   /** A newer tick of a job proceeds, although the run with this lease has not ended. */
   onRunLeftBehind(lease: Lease): void;
   onTicksSkipped(lease: Lease, cause: SkipCause): void;
+  /** The holder of this lease skips a tick, because the last attempt at it has outlasted `maxHold`. */
+  onLastAttemptLate(lease: Lease): void;
 }
 
 /** The services and counters shared by all local queues and leases of one Locker. */

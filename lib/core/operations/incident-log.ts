@@ -27,7 +27,14 @@ const DEFAULT_WARN_AFTER_MS = 60_000;
 /** Callers that skip a busy key log nothing, so a call that hangs would otherwise leave a single line. */
 const REPEAT_LONG_HOLD_MS = 3_600_000;
 
-type Kind = 'timeouts' | 'lost leases' | 'long holds' | 'runs left behind' | 'skipped ticks' | 'reporting failures';
+type Kind =
+  | 'timeouts'
+  | 'lost leases'
+  | 'long holds'
+  | 'runs left behind'
+  | 'skipped ticks'
+  | 'unfinished ticks'
+  | 'reporting failures';
 
 const LOSS_ADVICE: Readonly<Record<LostReason, string>> = {
   expired: 'The lease was not renewed in time. Check the backend, the network, and whether the event loop was blocked.',
@@ -120,6 +127,15 @@ export class IncidentLog {
     this.#skipReportedAt.set(lease, now);
     if (!this.#limiter.admit('skipped ticks', lease.storeKey)) return;
     this.#warn(`${this.#describeRun(lease)} This process skips the job's ticks. ${SKIP_ADVICE[cause]}`);
+  }
+
+  /** The job record does not show whether that attempt is still running. */
+  logLateLastAttempt({ storeKey }: HeldLease): void {
+    if (!this.#limiter.admit('unfinished ticks', storeKey)) return;
+
+    this.#warn(
+      `This process skips a tick of the job ${quote(storeKey)}, because the last of three attempts has outlasted \`maxHold\`, and its end is not recorded. If the job is only slow, raise \`maxHold\`. Otherwise, check whether it hangs or crashes its process.`,
+    );
   }
 
   logReportingFailure(consequence: string, error: unknown): void {

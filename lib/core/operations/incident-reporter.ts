@@ -60,6 +60,10 @@ export class IncidentReporter implements IncidentListener<HeldLease> {
     this.log?.logSkippedTicks(lease, cause);
   }
 
+  onLastAttemptLate(lease: HeldLease): void {
+    this.log?.logLateLastAttempt(lease);
+  }
+
   /** Reports how many lines the rate limits have omitted. */
   flush(): void {
     this.log?.flush();

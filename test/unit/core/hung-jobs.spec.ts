@@ -9,7 +9,7 @@ import {
 import type { JobWork } from '../../../lib/core/recipes/once/pending-ticks.js';
 import { parseJobRecord } from '../../../lib/core/recipes/once/job-record.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
-import { fails, type FaultyBackend, never } from '../../support/core/faulty-backend.js';
+import { delayRequest, fails, type FaultyBackend, never } from '../../support/core/faulty-backend.js';
 import { Fixture, gate } from '../../support/core/fixture.js';
 import { subscribeTo } from '../../support/subscribe-to.js';
 
@@ -272,6 +272,26 @@ describe('a run that finishes after `maxHold`', () => {
     expect(await readRecord()).toMatchObject({ last: { outcome: 'done' }, run: { attempt: 0 } });
   });
 
+  it.each<[string, JobWork, object]>([
+    ['end', () => undefined, { last: { outcome: 'done' } }],
+    ['interruption', ({ signal }) => signal.aborted, { run: { attempt: 0 } }],
+    ['error', () => Promise.reject(new Error('late')), { run: { isLate: false } }],
+  ])('records its %s if the backend is about to close', async (_name, end, expected) => {
+    const locker = startProcess();
+    const late = gate();
+    await tick(1, [locker], MAX_HOLD, (lease) => late.opened.then(() => end(lease)));
+    await fixture.clock.advance(2 * SECOND);
+
+    const { always } = locker.backend as FaultyBackend;
+    Object.assign(always, { readMark: delayRequest(10), replaceMark: delayRequest(10) });
+    locker.stepDown();
+    late.open();
+    await fixture.settle();
+    await Promise.all([locker.close(), fixture.clock.advance(SECOND)]);
+
+    expect(await readRecord()).toMatchObject(expected);
+  });
+
   describe('while other processes repeat its tick', () => {
     async function repeatTick(count: number, work: JobWork): Promise<void> {
       await fixture.clock.advance(60 * SECOND);
@@ -294,6 +314,19 @@ describe('a run that finishes after `maxHold`', () => {
       expect(started).toEqual([60, 60, 60]);
       expect([warnings, events.filter(([what]) => what === 'failed')]).toEqual([[], []]);
       expect((await readRecord()).last?.outcome).toBe('done');
+    });
+
+    it('logs the skipped tick once per process if no repeat has ended', async () => {
+      await repeatTick(4, never);
+      const line: unknown = expect.stringMatching(/"job".* three attempts .* only slow.* crashes its process/);
+      expect(findLogs('skips a tick')).toEqual([line]);
+
+      const locker = startProcess();
+      for (let i = 0; i < 2; i++) {
+        ring(locker, MAX_HOLD, never, 60 * SECOND);
+        await fixture.clock.advance(SECOND);
+      }
+      expect(findLogs('skips a tick')).toEqual([line, line]);
     });
 
     it('lets the next tick start with its first attempt if all repeats hang', async () => {

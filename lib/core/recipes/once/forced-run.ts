@@ -48,6 +48,12 @@ async function acquire({ definition, stopSignal }: JobRuntime, options: RunNowOp
 
 async function recordStart(job: JobRuntime, lease: HeldLease, work: JobWork): Promise<RecordedRun & { tick: number }> {
   const { text: previousText, record, now: since } = await job.records.read();
+  // After a loss, the record may show the run of the next holder.
+  if (!lease.isSafe) {
+    job.stopSignal.throwIfAborted();
+    throw createLostError(lease);
+  }
+
   const { schedule } = job.definition;
   const tick = schedule.lastDue(since) ?? since;
   const next = getNextField(schedule, tick);
@@ -59,7 +65,7 @@ async function recordStart(job: JobRuntime, lease: HeldLease, work: JobWork): Pr
   if (text === undefined) {
     const { run: latest } = (await job.records.read()).record;
     const isOvertaken = latest !== undefined && latest.id !== record.run?.id;
-    if (isOvertaken || !lease.isSafe) throw createLostError(lease);
+    if (isOvertaken) throw createLostError(lease);
 
     // An earlier run has ended after losing its lease, and has changed the record.
     return await recordStart(job, lease, work);

@@ -65,10 +65,12 @@ export class Once {
     throw new LockUsageError(message, { key: this.#records.key, backend: this.context.backend.name });
   }
 
-  /** Returns `undefined` if the run is already done, or the record has changed. */
+  /** Returns `undefined` if the run is already done, the lease is lost, or the record has changed. */
   async #recordStart(lease: HeldLease, work: JobWork): Promise<RecordedRun | undefined> {
     const snapshot = await this.#readRecord();
-    if (isDone(snapshot)) return undefined;
+    // After a loss, the record may show the run of the next holder.
+    if (isDone(snapshot) || !lease.isSafe) return undefined;
+
     const { record, now: since } = snapshot;
     const run = { id: randomUUID(), since, attempt: (record.run?.attempt ?? 0) + 1 };
     const text = await this.#records.replace(snapshot.text, { ...record, run }, UNFINISHED_RECORD_TTL_MS);

@@ -46,13 +46,24 @@ export async function releaseUnlessStarted<R>(lease: HeldLease, recordStart: () 
 /** `failure` has the callback's error, or else the reason why the run is not recorded as done. */
 export type RunResult = CallbackResult & { readonly end: RunEnd };
 
+/** What is needed to record the end of a run. */
+interface Execution {
+  readonly records: Records;
+  readonly lease: HeldLease;
+  readonly run: RecordedRun;
+  readonly writeOptions: RetryOptions;
+  /** See {@link refundAtShutdown}. */
+  readonly ownTexts: ReadonlySet<string>;
+  readonly lateMarker: LateMarker | undefined;
+}
+
 /** Runs the callback, records how the run ended, and releases the lease. */
 export async function executeRun(
   { records, label, stopSignal }: Pick<JobRuntime, 'records' | 'label'> & { readonly stopSignal?: AbortSignal },
   lease: HeldLease,
   run: RecordedRun,
 ): Promise<RunResult> {
-  const { clock } = lease.context;
+  const { client, clock } = lease.context;
   const writeOptions = { label, stopSignal, throttle: run.throttle };
   let result: CallbackResult = {};
   let end: RunEnd = 'interrupted';
@@ -74,28 +85,13 @@ export async function executeRun(
     }
 
     const endedAt = run.since + Math.round(clock.mono() - startedAt);
-    if (end === 'interrupted') {
-      await recordInterruption(records, run, writeOptions);
-      result.failure ??= { error: stopSignal?.aborted ? stopSignal.reason : createLostError(lease) };
-    } else if (end === 'unfinished') {
-      await lateMarker?.cancel();
-      if (await recordUnfinished(records, lease, run, endedAt)) return { ...result, end: 'failed' };
-    } else {
-      lease.beforeShutdownRelease = undefined;
-      const record = run.getSettledRecord(endedAt, end);
-      let isRecorded = false;
-      const hasFinishedInTime = lease.lostReason === undefined;
-      try {
-        for (const text of ownTexts)
-          isRecorded ||= await records.replaceWithRetry(text, record, { ...writeOptions, keepMs: run.keepMs });
-        isRecorded ||= await recordMergedEnd(records, run, record, writeOptions);
-      } finally {
-        const isCutOff = hasFinishedInTime && lease.lostReason === 'shutdown';
-        if (!isRecorded && isCutOff && run.kind === 'scheduled') warnAboutUnrecordedEnd();
-      }
-      if (!isRecorded) result.failure ??= { error: createLostError(lease, { completed: true, result: result.value }) };
-    }
-    return { ...result, end };
+    // Recording can take several requests, and the backend must not close between them.
+    const recording = recordEnd(
+      { records, lease, run, writeOptions, ownTexts, lateMarker },
+      { ...result, end },
+      endedAt,
+    );
+    return await client.background.track(recording);
   } finally {
     // A revoked run keeps the key until its callback has settled, or until the lease runs out.
     if (result.revokedCallback) void result.revokedCallback.then(() => lease.releaseUnused());
@@ -103,6 +99,47 @@ export async function executeRun(
     else if (end === 'interrupted' || run.kind === 'forced') await lease.releaseUnused();
     // An unfinished scheduled run has lost its lease, so it has nothing to release.
     else if (end !== 'unfinished' || run.kind === 'once') await lease[Symbol.asyncDispose]();
+  }
+}
+
+async function recordEnd(execution: Execution, result: RunResult, endedAt: number): Promise<RunResult> {
+  const { records, lease, run, writeOptions, lateMarker } = execution;
+  const { end, failure, value } = result;
+
+  if (end === 'interrupted') {
+    await recordInterruption(records, run, writeOptions);
+    const { stopSignal } = writeOptions;
+    return {
+      ...result,
+      failure: failure ?? { error: stopSignal?.aborted ? stopSignal.reason : createLostError(lease) },
+    };
+  }
+
+  if (end === 'unfinished') {
+    await lateMarker?.cancel();
+    return (await recordUnfinished(records, lease, run, endedAt)) ? { ...result, end: 'failed' } : result;
+  }
+
+  if (await recordOutcome(execution, run.getSettledRecord(endedAt, end))) return result;
+  return { ...result, failure: failure ?? { error: createLostError(lease, { completed: true, result: value }) } };
+}
+
+/** @returns whether the outcome is recorded, and no other run has repeated the tick */
+async function recordOutcome(execution: Execution, record: SettledRecord): Promise<boolean> {
+  const { records, lease, run, writeOptions, ownTexts } = execution;
+  lease.beforeShutdownRelease = undefined;
+  const hasFinishedInTime = lease.lostReason === undefined;
+  let isRecorded = false;
+
+  try {
+    for (const text of ownTexts) {
+      isRecorded ||= await records.replaceWithRetry(text, record, { ...writeOptions, keepMs: run.keepMs });
+    }
+    isRecorded ||= await recordMergedEnd(records, run, record, writeOptions);
+    return isRecorded;
+  } finally {
+    const isCutOff = hasFinishedInTime && lease.lostReason === 'shutdown';
+    if (!isRecorded && isCutOff && run.kind === 'scheduled') warnAboutUnrecordedEnd();
   }
 }
 

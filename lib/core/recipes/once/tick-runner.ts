@@ -138,10 +138,13 @@ export class TickRunner {
 
   /**
    * Reads the record again under the lock, because the tick may have been settled, or a newer one may have become due,
-   * during the wait. Returns `undefined` if there is nothing to run.
+   * during the wait. Returns `undefined` if there is nothing to run under this lease.
    */
   async #recordStart(lease: HeldLease): Promise<(RecordedRun & { tick: number }) | undefined> {
     const snapshot = await retryThrottled(this.job, () => this.job.records.read(), { holdsLock: true });
+    // After a loss, the record may show the run of the next holder. The tick stays pending.
+    if (!lease.isSafe) return undefined;
+
     const due = snapshot && this.#pendingTicks.newestDue(snapshot.now);
     if (!due || due.tick <= (snapshot.record.settled ?? -Infinity)) return undefined;
     const { record, now: since } = snapshot;
@@ -149,6 +152,7 @@ export class TickRunner {
     const lateRun = overtakesLateRun(record, tick) ? record.run : undefined;
     const earlierAttempts = lateRun ? 0 : (record.run?.attempt ?? 0);
     if (record.run?.isLate && earlierAttempts >= MAX_ATTEMPTS) {
+      this.job.context.incidents.onLastAttemptLate(lease);
       this.#skipTicks(tick);
       return undefined;
     }
