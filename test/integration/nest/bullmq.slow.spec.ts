@@ -9,6 +9,7 @@ import { Queue, Worker } from 'bullmq';
 import { Locked, LockModule, LockService, type ShutdownOptions } from 'nestjs-locked';
 import { redis } from 'nestjs-locked/redis';
 import { Gate } from '../../support/gate.js';
+import { isInstalledAtLeast } from '../../support/installed-version.js';
 import { boot } from '../../support/nest/application.js';
 import { timeoutForRounds, rounds } from '../../support/rounds.js';
 import { RedisKeyspace } from '../../support/servers/redis-keyspace.js';
@@ -17,6 +18,8 @@ import { createUniqueName } from '../../support/servers/unique-name.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { IS_NESTJS_10 } from '../../support/nestjs-version.js';
 
+/** From this version, BullModule waits for its active jobs in `onModuleDestroy()`, without a limit. */
+const WAITS_ON_DESTROY = isInstalledAtLeast('@nestjs/bullmq', '12.0.2');
 const JOBS = 491;
 /** Part of the name of every queue and lock, because the server may be shared. */
 const NAME = createUniqueName();
@@ -133,6 +136,10 @@ describe('a BullMQ worker during the wait for running calls', () => {
         await app.get(LockService).using('report', () => events.push('job ends'));
       }
 
+      async onModuleDestroy(): Promise<void> {
+        if (WAITS_ON_DESTROY && forcesClose) await this.worker.close(true);
+      }
+
       /** On NestJS 10, BullModule waits for the job before it is this class's turn in the next hook. */
       async beforeApplicationShutdown(): Promise<void> {
         if (IS_NESTJS_10 && forcesClose) await this.worker.close(true);
@@ -192,6 +199,20 @@ describe('a BullMQ worker during the wait for running calls', () => {
       gate.open();
       await closed;
       expect(events).toEqual(['database closes']);
+    });
+  } else if (WAITS_ON_DESTROY) {
+    it('keeps the locks open while BullModule waits for a job that outlasts shutdown.drain', async () => {
+      const { app, events, gate, worker } = await start({ drain: 0 });
+      await queue.add('long', {});
+      await gate.entered;
+      const closing = once(worker, 'closing');
+      const closed = app.close();
+      await closing;
+      // A round trip takes longer than this `drain`.
+      await queue.getActiveCount();
+      gate.open();
+      await closed;
+      expect(events).toEqual(['job ends', 'database closes']);
     });
   } else {
     it('lets other modules shut down if a job outlasts shutdown.drain', async () => {
