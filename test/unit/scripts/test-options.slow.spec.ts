@@ -30,7 +30,7 @@ describe('the arguments of npm test', () => {
     ['--slow --project unit', /one of these names: slow, package, e2e\./],
     ['--project unit --project redis', /only once/],
     ['--with', /--with needs a version/],
-    ['--only postgres', /--only needs one of these names: nestjs-11, /],
+    ['--only postgres', /--only needs one of these names: nestjs-12\.7, nestjs-11, /],
   ])('rejects "%s" with an explanation', (line, message) => {
     expect(() => read(line)).toThrow(message);
   });
