@@ -103,8 +103,13 @@ describe('a quorum of three Redis servers', () => {
     const [holder, contender] = [fixture.client(), fixture.client()];
     await Promise.all([holder.ping(), contender.ping()]);
     const hold = await fixture.acquireOrFail(holder);
-    const values = await Promise.all([fixture.getLockValue(1), fixture.getLockValue(2)]);
-    expect(values[0]).toBe(values[1]);
+    // A majority is enough for the grant, so a server that was still connecting gets the hold with a renewal.
+    const readValues = () => Promise.all(([1, 2, 3] as const).map((server) => fixture.getLockValue(server)));
+    await pollUntil('all servers have the hold', async () => {
+      expect(await hold.renew?.(10_000)).not.toBe(false);
+      return new Set(await readValues()).size === 1;
+    });
+    const values = await readValues();
     for (const lost of [1, 2, 3, 1] as const) {
       await fixture.server(lost).restart('lost');
       expect(await contender.acquire(createContenderRequest())).toMatchObject({ busy: true });
