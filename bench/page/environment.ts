@@ -1,9 +1,15 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { availableParallelism, cpus } from 'node:os';
+import { delimiter } from 'node:path';
 import { RESULTS_FOLDER } from './results.js';
 
-const PACKAGE_ROOTS = ['tools/bench', 'tools/better-sqlite3', '.'];
+/** `npm run bench` provides better-sqlite3 through NODE_PATH. */
+const MODULE_FOLDERS = [
+  'tools/bench/node_modules',
+  'node_modules',
+  ...(process.env['NODE_PATH']?.split(delimiter) ?? []),
+];
 
 export function describeMachine(): string {
   const model = cpus()[0]?.model.trim() ?? 'unknown CPU';
@@ -17,8 +23,16 @@ export function describeCommit(): string {
 }
 
 export function readPackageVersion(name: string): string {
-  const file = PACKAGE_ROOTS.map((root) => `${root}/node_modules/${name}/package.json`).find(existsSync);
+  const file = MODULE_FOLDERS.map((folder) => `${folder}/${name}/package.json`).find(existsSync);
   if (!file) throw new Error(`The package ${name} is not installed. Run the benchmarks with npm run bench.`);
+  return readVersion(file);
+}
+
+export function readOwnVersion(): string {
+  return readVersion('package.json');
+}
+
+function readVersion(file: string): string {
   return (JSON.parse(readFileSync(file, 'utf8')) as { version: string }).version;
 }
 

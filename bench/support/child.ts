@@ -69,11 +69,20 @@ export async function runInChild<Input, Output>(
   }
 }
 
-/** Like {@link runInChild}, but returns the process. The caller handles its messages and must end it. */
-export function startChild<Input>(module: string, work: Work<Input, unknown>, input: Input): ChildProcess {
+/**
+ * Like {@link runInChild}, but returns the process. The caller handles its messages and must end it.
+ *
+ * @param execPath the executable of Node
+ */
+export function startChild<Input>(
+  module: string,
+  work: Work<Input, unknown>,
+  input: Input,
+  execPath = process.execPath,
+): ChildProcess {
   const entry = join(getChildFolder(), 'support/child.entry.js');
   // Results can contain typed arrays, which need the advanced serialisation.
-  return fork(entry, [module, work.name, JSON.stringify(input)], { serialization: 'advanced' });
+  return fork(entry, [module, work.name, JSON.stringify(input)], { serialization: 'advanced', execPath });
 }
 
 /** Waits for the next message of a process from {@link startChild}. */

@@ -5,7 +5,7 @@ import { getChildFolder, receive, startChild, stopChild } from '../../support/ch
 import { monotonicMs } from '../../support/monotonic.js';
 import { DELAY, withProxiedServers } from '../fenced/wire.js';
 import { findDifferences } from './accounts.js';
-import { CASES, type Contestant, PROCESSES } from './names.js';
+import { CASES, type Contestant, isOwnContestant, PROCESSES } from './names.js';
 import { type SaleLog, serveWorkloads, type Workload } from './sale.work.js';
 import { createSaleTables, takeStored } from './tables.js';
 
@@ -46,7 +46,7 @@ export class Contest {
 
   /** Lets the crowd buy, and checks the accounts. With several contestants, each caller uses them in turn. */
   async run(contestants: readonly Contestant[], crowd: Crowd): Promise<CrowdLog> {
-    const usesLibrary = contestants.some((each) => each === 'locked' || each === 'batch');
+    const usesLibrary = contestants.some(isOwnContestant);
     const fleetName = usesLibrary ? getChildFolder() : 'peers';
     const fleet = this.#fleets.get(fleetName) ?? (await this.#start(fleetName));
     for (const contestant of contestants) {

@@ -1,16 +1,17 @@
 import { Injectable, Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { InjectRepository, TypeOrmModule } from '@nestjs/typeorm';
-import { Locked, LockModule } from 'nestjs-locked';
+import { type HandOver, Locked, LockModule } from 'nestjs-locked';
 import type { Repository } from 'typeorm';
 import type { Urls } from '../fenced/sellers.js';
 import { Item } from '../support/item.entity.js';
+import { LOCK_OPTIONS, type OwnContestant } from './names.js';
 import { getDataSourceOptions, Order, type Shop, storeSales } from './shop.js';
 
 /** Starts a NestJS application, which runs until its process ends. */
-export async function openLockedShop({ url, redisUrl }: Urls, options: { readonly batch?: number }): Promise<Shop> {
-  // A process has an application with `batch` and one without, and their data sources need different names.
-  const name = options.batch ? 'batch' : 'single';
+export async function openLockedShop({ url, redisUrl }: Urls, name: OwnContestant): Promise<Shop> {
+  // A process has an application for each contestant, so each data source has its contestant's name.
+  const options: { readonly batch?: number; readonly handOver?: HandOver } = LOCK_OPTIONS[name];
 
   @Injectable()
   class ShopService {

@@ -7,6 +7,8 @@ export const PROCESSES = 4;
 export const CROWDS = [4, 20, 200] as const;
 export const LARGEST_CROWD = CROWDS[2];
 export const BATCH_SIZE = 100;
+/** Eight times the default of `handOver.time`. */
+export const LONG_HANDOVER_MS = 200;
 
 /** The name of each contestant's case. */
 export const CASES = {
@@ -14,11 +16,24 @@ export const CASES = {
   atomicUpdate: 'atomic UPDATE',
   setNx: SET_NX,
   locked: NESTJS_LOCKED,
+  longHandover: `${NESTJS_LOCKED}, long handover`,
   batch: `${NESTJS_LOCKED}, batch`,
   manualBatch: `${ROW_LOCK}, batched manually`,
   noLock: 'no lock',
 } as const;
 export type Contestant = keyof typeof CASES;
+
+/** The options of `@Locked`, for the contestants that use nestjs-locked. */
+export const LOCK_OPTIONS = {
+  locked: {},
+  longHandover: { handOver: { time: LONG_HANDOVER_MS } },
+  batch: { batch: BATCH_SIZE },
+} as const;
+export type OwnContestant = keyof typeof LOCK_OPTIONS;
+
+export function isOwnContestant(contestant: Contestant): contestant is OwnContestant {
+  return contestant in LOCK_OPTIONS;
+}
 
 export type Quantity = 'sales/s' | 'p99 ms' | 'read p90 ms';
 export const getMetric = (buyers: number, quantity: Quantity): string => `${String(buyers)} buyers: ${quantity}`;

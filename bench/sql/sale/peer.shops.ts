@@ -3,10 +3,10 @@ import { open as openSetNx } from '../../adapters/raw.js';
 import { acquireOrThrow } from '../../support/adapter.js';
 import type { Urls } from '../fenced/sellers.js';
 import { Item } from '../support/item.entity.js';
-import { BATCH_SIZE, type Contestant } from './names.js';
+import { BATCH_SIZE, type Contestant, type OwnContestant } from './names.js';
 import { getDataSourceOptions, insertOrders, Order, type Repositories, type Shop, storeSales } from './shop.js';
 
-export type Peer = Exclude<Contestant, 'locked' | 'batch'>;
+export type Peer = Exclude<Contestant, OwnContestant>;
 type Transact = <T>(work: (repositories: Repositories) => Promise<T>) => Promise<T>;
 
 interface Waiter {

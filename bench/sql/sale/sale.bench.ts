@@ -14,6 +14,7 @@ import {
   CROWDS,
   getMetric,
   LARGEST_CROWD,
+  LONG_HANDOVER_MS,
   PROCESSES,
   type Quantity,
 } from './names.js';
@@ -68,6 +69,7 @@ export function sqlSale(engine: SqlEngine): Benchmark {
     settings:
       `lower the stock, insert an order and commit, with TypeORM; a proxy adds ${String(DELAY_MS)} ms to each round trip; ` +
       `a batch has at most ${String(BATCH_SIZE)} items; nestjs-locked and SET NX lock in Redis; ` +
+      `long handover: a handOver.time of ${String(LONG_HANDOVER_MS)} ms; ` +
       'read: another product, through the same pool; checks the stock, the orders and the result of every call',
     better: 'more',
     around: (runRounds) =>

@@ -3,7 +3,7 @@ import { monotonicMs, untilMonotonic } from '../../support/monotonic.js';
 import type { Urls } from '../fenced/sellers.js';
 import { BUSY_PRODUCT } from '../fenced/stock.js';
 import { BAD_PREFIX, type Call } from './accounts.js';
-import { BATCH_SIZE, type Contestant, PROCESSES } from './names.js';
+import { type Contestant, isOwnContestant, PROCESSES } from './names.js';
 import { openPeerShop } from './peer.shops.js';
 import type { Shop } from './shop.js';
 import { OTHER_PRODUCT } from './tables.js';
@@ -56,10 +56,10 @@ export async function serveWorkloads({ index, ...urls }: WorkerOptions): Promise
 }
 
 async function openShop(contestant: Contestant, urls: Urls, retryMs: number): Promise<Shop> {
-  if (contestant !== 'locked' && contestant !== 'batch') return await openPeerShop(contestant, urls, retryMs);
+  if (!isOwnContestant(contestant)) return await openPeerShop(contestant, urls, retryMs);
   // The processes of the peers must not load the package.
   const { openLockedShop } = await import('./locked.shop.js');
-  return await openLockedShop(urls, contestant === 'batch' ? { batch: BATCH_SIZE } : {});
+  return await openLockedShop(urls, contestant);
 }
 
 async function runWorkload(
