@@ -1,6 +1,6 @@
 import { TIMEOUT_SHARES } from '../../../core/contract/timeout-shares.js';
 import type { RedisClient, ScriptClient } from './redis.client.js';
-import { isErrorReply } from './redis.errors.js';
+import { isErrorReply } from './error.kinds.js';
 
 /** The number of failed connection attempts after which waiting commands are rejected. */
 const MAX_FAILED_ATTEMPTS = 3;

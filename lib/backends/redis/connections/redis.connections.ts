@@ -6,7 +6,7 @@ import { withTimeout } from '../../../core/time/watchdog.js';
 import type { ClientSource } from '../client/client.source.js';
 import { ReadyClient } from '../client/ready.client.js';
 import type { RedisClient } from '../client/redis.client.js';
-import { isClosedByServer, isConnectionRefusal, isSentinelTimeout } from '../client/redis.errors.js';
+import { isClosedByServer, isConnectionRefusal, isSentinelTimeout } from '../client/error.kinds.js';
 import { ReplicatedClient } from '../client/replicated.client.js';
 import { FailoverGate, usesSentinel } from '../sentinel/failover.gate.js';
 

@@ -1,4 +1,4 @@
-import { isErrorReply } from '../client/redis.errors.js';
+import { isErrorReply } from '../client/error.kinds.js';
 import type { RedisConnections } from './redis.connections.js';
 
 /**

@@ -5,7 +5,7 @@ import { TIMEOUT_SHARES } from '../../../core/contract/timeout-shares.js';
 import { Fifo, type FifoEntry } from '../../../core/util/fifo.js';
 import { YoungMap } from '../../../core/util/young-map.js';
 import type { ScriptClient } from '../client/redis.client.js';
-import { isErrorReply } from '../client/redis.errors.js';
+import { isErrorReply } from '../client/error.kinds.js';
 import { type Reply, runScript } from './run-script.js';
 
 /** One operation of the lock script: its name and arguments, and the Redis keys that it uses. */

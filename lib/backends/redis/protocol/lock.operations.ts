@@ -6,7 +6,8 @@ import type { KeyNames } from './key-names.js';
 import type { Reply } from './run-script.js';
 import type { ScriptClient } from '../client/redis.client.js';
 import type { ConnectionRole } from '../connections/redis.connections.js';
-import { explainSilentClient, isCrossSlot, isSlotMigration, toBackendError } from '../client/redis.errors.js';
+import { isCrossSlot, isSlotMigration } from '../client/error.kinds.js';
+import { explainSilentClient, toBackendError } from '../client/redis.errors.js';
 import { isSharedOwner } from './owner.js';
 
 export interface BusyReply {

@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { LockBackendError } from '../../../core/contract/errors.js';
 import { toStoreKey } from '../../../core/contract/key.js';
 import type { KeyNames } from './key-names.js';
-import { isCommandDenied, isKeyDenied } from '../client/redis.errors.js';
+import { isCommandDenied, isKeyDenied } from '../client/error.kinds.js';
 import { createStartupError, PROBE_KEY, type StartupCheckOptions } from './check-run.js';
 
 /**

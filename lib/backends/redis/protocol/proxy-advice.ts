@@ -2,7 +2,7 @@
 // like those of a broken network, so the message names the proxy as another possible cause.
 
 import { LockBackendError } from '../../../core/contract/errors.js';
-import { isClosedByServer } from '../client/redis.errors.js';
+import { isClosedByServer } from '../client/error.kinds.js';
 
 const ADVICE =
   'Another possible cause is a proxy that does not support INFO, such as twemproxy. If so, connect to Redis directly.';

@@ -3,7 +3,8 @@
 import { isOutage } from '../../../core/contract/errors.js';
 import { addProxyAdvice, isInfoRefusal } from './proxy-advice.js';
 import type { RedisClient } from '../client/redis.client.js';
-import { isCommandDenied, toBackendError } from '../client/redis.errors.js';
+import { isCommandDenied } from '../client/error.kinds.js';
+import { toBackendError } from '../client/redis.errors.js';
 import type { OnWarning } from '../../../core/backend/backend-warnings.js';
 import { createStartupError, findProbeNames, PROBE_KEY, type StartupCheckOptions } from './check-run.js';
 

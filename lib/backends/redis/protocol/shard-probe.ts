@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import type { OnWarning } from '../../../core/backend/backend-warnings.js';
 import type { RedisClient } from '../client/redis.client.js';
-import { isCrossSlot, isErrorReply, isKeyDenied, toBackendError } from '../client/redis.errors.js';
+import { isCrossSlot, isErrorReply, isKeyDenied } from '../client/error.kinds.js';
+import { toBackendError } from '../client/redis.errors.js';
 import { PROBE_SOURCE } from '../lua/probe.script.js';
 import type { KeyNames } from './key-names.js';
 

@@ -1,7 +1,7 @@
 import type { Redis, RedisOptions } from 'ioredis';
 import { startWatchdog } from '../../../core/time/watchdog.js';
 import { applyWorkarounds } from '../client/ioredis.workarounds.js';
-import { isErrorReply } from '../client/redis.errors.js';
+import { isErrorReply } from '../client/error.kinds.js';
 import type { ServerAddress } from './server.address.js';
 
 /**

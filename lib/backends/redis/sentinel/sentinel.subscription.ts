@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isErrorReply } from '../client/redis.errors.js';
+import { isErrorReply } from '../client/error.kinds.js';
 import { ELECTION_CHANNEL, FAILOVER_CHANNELS, SWITCH_CHANNEL } from './announcement.js';
 import type { SentinelConnection } from './sentinel.connection.js';
 import { parsePeers } from './sentinel.list.js';

@@ -1,5 +1,6 @@
 import { inspect } from 'node:util';
-import { isCrossSlot, toBackendError } from '../../../../lib/backends/redis/client/redis.errors.js';
+import { isCrossSlot } from '../../../../lib/backends/redis/client/error.kinds.js';
+import { toBackendError } from '../../../../lib/backends/redis/client/redis.errors.js';
 
 describe('toBackendError()', () => {
   it('says that the cure for CROSSSLOT moves the locks', () => {
