@@ -1,13 +1,26 @@
 /*
- * A lease lingers if it is still held, although its caller has moved on and may consider it released. That happens while a
- * method offers its leases to a subscriber, and after that subscriber has left (see `kept-lease.ts`). A lease stops
- * lingering when it is in use again or has been released. The code that would notice the difference first waits for that:
+ *     @Locked('stock', { wait: 0 })
+ *     async sell() {
+ *       return of('sold');
+ *     }
  *
- * - a call with `wait: 0`, which would find the key busy;
- * - a call that would exceed the quota of held keys;
- * - the holder of a joined lease, which would neither await its release nor learn of a loss.
+ *     await shop.sell(); // Nobody subscribes.
+ *     await shop.sell(); // This call must not find the key busy.
  *
- * The functions that wait return `undefined` if no such lease lingers, so that the usual case creates no promise.
+ * A method that resolves to an Observable keeps its leases for the first subscriber (see `kept-lease.ts`). So the first
+ * call above has returned, but holds the key until this iteration of the event loop ends. Likewise, a subscriber that
+ * leaves early, as `firstValueFrom()` does, continues before the release.
+ *
+ * Such a lease "lingers": it is still held, although its caller may consider it released. It stops lingering when a
+ * subscriber takes it, or when it is released. This file records the lingering leases, so that three kinds of code can
+ * wait for them first:
+ *
+ * - A call with `wait: 0`, which would find the key busy.
+ * - A call that would exceed the quota of held keys.
+ * - An outer call that is about to release its lease, if `sell()` has joined that lease as a nested call. The outer call
+ *   would otherwise return before the key is released, and would not learn of a loss.
+ *
+ * The functions that wait return `undefined` if there is nothing to wait for, so that the usual case creates no promise.
  */
 
 import { toStoreKey } from '../contract/key.js';
@@ -16,29 +29,32 @@ import type { InternalLease } from '../lease/internal-lease.js';
 
 /** Resolves when the leases of one call stop lingering. */
 type Lingering = Promise<void>;
-/** The backend and the key of a lingering lease, or a lease that it has joined. */
-type Subject = string | InternalLease;
+/** A lingering lease is found by its key (see {@link toBackendKey}), and by each outer lease that it has joined. */
+type KeyOrOuterLease = string | InternalLease;
 
-/** Process-wide, because several Lockers can use one backend. */
-const bySubject = new Map<Subject, Set<Lingering>>();
+/** The whole process shares this map, because several Lockers can use one backend. */
+const lingeringCalls = new Map<KeyOrOuterLease, Set<Lingering>>();
 
 /**
- * Call this in the async context that holds the leases.
+ * Records that the leases of one call linger. Call this in the async context that holds them.
  *
- * @returns a function to call when the leases are in use again, or have been released. It may be called repeatedly
+ * @returns a function to call when a subscriber takes the leases, or they are released. It may be called repeatedly
  */
 export function startLingering(leases: readonly InternalLease[]): () => void {
   let resolveLingering!: () => void;
   const lingering = new Promise<void>((resolve) => (resolveLingering = resolve));
-  const keys = leases.map(({ backend, storeKey }) => toSubject(backend, storeKey));
-  const subjects = [...keys, ...listJoinedLeases(leases)];
-  for (const subject of subjects)
-    bySubject.set(subject, (bySubject.get(subject) ?? new Set<Lingering>()).add(lingering));
+  const keys = leases.map(({ backend, storeKey }) => toBackendKey(backend, storeKey));
+  const lookups = [...keys, ...listJoinedLeases(leases)];
+
+  for (const lookup of lookups) {
+    lingeringCalls.set(lookup, (lingeringCalls.get(lookup) ?? new Set<Lingering>()).add(lingering));
+  }
+
   return () => {
-    for (const subject of subjects) {
-      const others = bySubject.get(subject);
-      others?.delete(lingering);
-      if (others?.size === 0) bySubject.delete(subject);
+    for (const lookup of lookups) {
+      const calls = lingeringCalls.get(lookup);
+      calls?.delete(lingering);
+      if (calls?.size === 0) lingeringCalls.delete(lookup);
     }
     resolveLingering();
   };
@@ -54,37 +70,41 @@ export function waitForLingeringOn(
   namespace: string,
   keys: string | readonly string[],
 ): Promise<unknown> | undefined {
-  if (bySubject.size === 0) return undefined;
-  return waitForAll([keys].flat().map((key) => toSubject(backend, toStoreKey(namespace, key))));
+  if (lingeringCalls.size === 0) return undefined;
+  return waitForAll([keys].flat().map((key) => toBackendKey(backend, toStoreKey(namespace, key))));
 }
 
-/** Waits for the lingering leases of the calls that have joined these leases. */
+/** Waits until no nested call that has joined one of these leases lingers. */
 export function waitForNestedLingering(leases: readonly InternalLease[]): Promise<unknown> | undefined {
-  return bySubject.size === 0 ? undefined : waitForAll(leases);
+  return lingeringCalls.size === 0 ? undefined : waitForAll(leases);
 }
 
-/** Waits for the leases of one call. That is enough, because all that find no subscriber are released together. */
+/**
+ * Waits for the lingering leases of any one call. That is enough to make room in the quota, because all leases that find
+ * no subscriber are released together.
+ */
 export function waitForAnyLingering(): Promise<unknown> | undefined {
-  const [oldest = []] = bySubject.values();
+  const [oldest = []] = lingeringCalls.values();
   const [lingering] = oldest;
   return lingering;
 }
 
-/** Whether a call that has joined this lease, at any depth, does more than linger. */
+/** Whether a nested call, at any depth, has joined this lease and is still at work. A call that lingers does not count. */
 export function hasBusyNestedCall(lease: InternalLease): boolean {
-  return lease.hasReentrantCalls && lease.reentrantCalls.count() > (bySubject.get(lease)?.size ?? 0);
+  return lease.hasReentrantCalls && lease.reentrantCalls.count() > (lingeringCalls.get(lease)?.size ?? 0);
 }
 
-/** Keys contain no control characters, so the results cannot collide. */
-function toSubject(backend: string, storeKey: string): string {
+/** Identifies a key on one backend. Keys contain no control characters, so two different pairs never give one string. */
+function toBackendKey(backend: string, storeKey: string): string {
   return `${backend}\n${storeKey}`;
 }
 
-function waitForAll(subjects: readonly Subject[]): Promise<unknown> | undefined {
-  const found = subjects.flatMap((subject) => [...(bySubject.get(subject) ?? [])]);
+function waitForAll(lookups: readonly KeyOrOuterLease[]): Promise<unknown> | undefined {
+  const found = lookups.flatMap((lookup) => [...(lingeringCalls.get(lookup) ?? [])]);
   return found.length > 0 ? Promise.all(found) : undefined;
 }
 
+/** Returns the leases of the enclosing calls that `leases` have joined. */
 function listJoinedLeases(leases: readonly InternalLease[]): InternalLease[] {
   const joined = new Set(leases.flatMap((lease) => lease.listOuterLeases()));
   if (joined.size === 0) return [];

@@ -1,11 +1,25 @@
 /*
- * Tracks which leases an async context holds.
+ *     await locks.using('order:7', async () => {
+ *       await loadOrder();
+ *       currentLease().assertHeld(); // Finds the lease, even after an `await`.
+ *       await locks.using('order:7', addItem); // Joins the lease, instead of waiting for itself.
+ *       void detached(() => locks.using('order:7', sendMail)); // Waits for the key.
+ *     });
  *
- * Each locked call adds a scope to a linked list, which follows the call across `await`. Code that starts inside the call
- * holds these scopes. Three functions change that:
- * - `runAsSeparateCaller` only inherits them: the code can read their leases, but waits for their keys;
- * - `runAsFollowUp` holds them, but gets new leases if they are lost;
- * - `detached` drops them.
+ * These calls must know which leases the code around them holds. This file keeps that in the async context.
+ *
+ * A "scope" has the leases of one locked call, and a link to the scope of the call around it. Code that starts inside the
+ * call "holds" this list of scopes, even in a timer that fires after the release. Three functions run code differently:
+ *
+ * | function              | used for                      | `currentLease()` | a call on the same key                   |
+ * | --------------------- | ----------------------------- | ---------------- | ---------------------------------------- |
+ * | none                  | ordinary nested code          | finds the lease  | joins the lease, or throws if it is lost |
+ * | `runAsFollowUp`       | `afterCommit()`, a subscriber | finds the lease  | joins the lease, or replaces a lost one  |
+ * | `runAsSeparateCaller` | an event listener             | finds the lease  | waits for the key                        |
+ * | `detached`            | work that nobody awaits       | finds none       | waits for the key                        |
+ *
+ * A separate caller "inherits" the scopes instead of holding them. It can still join an inherited lease with
+ * `reentrant: true`, or as `publisher-wait.ts` describes.
  */
 
 import type { ObservedCall } from '../diagnostics/observed-call.js';
@@ -18,19 +32,20 @@ import type { InternalLease } from './internal-lease.js';
 /** The leases of one call, in the linked list of the calls that enclose an async context, innermost first. */
 export interface LeaseScope extends HeldScope {
   readonly locker: object;
-  /** In lock order. Emptied when the scope is dropped. */
+  /** In the order in which they were locked. {@link dropIfFinished} empties this after their release. */
   leases: readonly InternalLease[];
-  /** Whether the call has joined all its leases. It stays known when `leases` is emptied. */
+  /** Whether the call has joined an outer lease on each of its keys. It stays known when `leases` is emptied. */
   readonly isReentrant: boolean;
   /** The tick of the enclosing job, in ms since the Unix epoch. */
   readonly tick: number | undefined;
   outer: LeaseScope | undefined;
 }
 
+/** The innermost scope that the current async context holds. */
 const scopes = new ContextSlot<LeaseScope | undefined>();
-/** In a separate caller: the leases of the code that started it, innermost first. See {@link runAsSeparateCaller}. */
+/** In a separate caller: the scopes of the code that started it, innermost first. See {@link runAsSeparateCaller}. */
 const inheritedScopes = new ContextSlot<readonly LeaseScope[] | undefined>();
-/** In a follow-up: the scopes on which it does not rely. See {@link runAsFollowUp}. */
+/** In a follow-up: the scopes whose lost leases its calls may replace with new ones. See {@link runAsFollowUp}. */
 const scopesBeforeFollowUp = new ContextSlot<readonly LeaseScope[] | undefined>();
 
 /** Runs `work` in an async context that holds the leases of one call, in addition to those of the current context. */
@@ -60,7 +75,7 @@ function runObserved<T>(call: ObservedCall, work: () => T): Promise<Awaited<T>> 
  * leases, so it waits for their keys. Unlike with {@link detached}, it inherits them: `currentLease()` still finds them.
  */
 export function runAsSeparateCaller<T>(work: () => T): T {
-  // A transaction under a claim or a manual lease has a caller, but no scope.
+  // A transaction under a claim or a lease from `acquire()` has no scope, but `getCaller()` finds it.
   if (!scopes.getStore() && !getCaller()) return work();
 
   const all = listScopes();
@@ -71,9 +86,10 @@ export function runAsSeparateCaller<T>(work: () => T): T {
 }
 
 /**
- * Runs work that does not rely on the current leases. Its calls join them, or get new ones if they are lost.
+ * Runs a follow-up: work that does not rely on the current leases, such as a callback of `afterCommit()`. Its calls join
+ * those leases. If a lease is lost, they get a new one instead of throwing.
  *
- * @param only limits this to the leases of one call
+ * @param only the one scope on which the work does not rely. The default is every enclosing scope
  */
 export function runAsFollowUp<T>(work: () => T, only?: LeaseScope): T {
   const enclosing = listScopes().filter((scope) => !only || scope === only || isFollowUpOf(scope));
@@ -92,12 +108,12 @@ export function detached<T>(work: () => T): T {
   return isSeparateCaller() ? inheritedScopes.run(undefined, detached<T>, work) : scopes.run(undefined, work);
 }
 
-/** Returns the leases that the current async context holds, including those already released or lost. */
+/** Returns the innermost scope that the current async context holds. Its leases may already be released or lost. */
 export function getLeaseScope(): LeaseScope | undefined {
   return scopes.getStore();
 }
 
-/** Each separate caller has its own list, so the list also identifies it. */
+/** Returns the scopes that a separate caller has inherited. Each such caller has its own list, which also identifies it. */
 export function getInheritedScopes(): readonly LeaseScope[] | undefined {
   return inheritedScopes.getStore();
 }
@@ -107,7 +123,7 @@ export function isSeparateCaller(): boolean {
   return inheritedScopes.getStore() !== undefined;
 }
 
-/** See {@link runAsFollowUp}. */
+/** Whether the current code does not rely on the leases of this scope. See {@link runAsFollowUp}. */
 export function isFollowUpOf(scope: LeaseScope): boolean {
   return scopesBeforeFollowUp.getStore()?.includes(scope) === true;
 }
@@ -145,6 +161,7 @@ export function listLeases(innermost: LeaseScope | undefined): InternalLease[] {
   return lists.flat();
 }
 
+/** Whether the scope has a lease that is not released. */
 export function hasLease({ leases }: LeaseScope): boolean {
   return leases.some(isUnreleased);
 }
@@ -155,8 +172,10 @@ export function isUnreleased({ state }: Lease): boolean {
 }
 
 /**
- * Whether the lease is that of a stopped Observable or stream, whose promises may still be running. That does not
- * concern a call of the same method and key, with which a reader starts it again from the context of the last value.
+ * Whether the lease belongs to an Observable or stream that a loss has stopped. Its promises may still be running.
+ *
+ * @param call the call that is starting. If it has the lease's method and key, the result is false: that is a reader
+ * which starts the Observable or stream again, from the async context of its last value
  */
 export function isAbandoned(
   lease: InternalLease | undefined,
@@ -180,7 +199,8 @@ function dropFinished(head: LeaseScope, next: InternalLease | undefined): LeaseS
   };
 
   let first = skip(head);
-  // Only at the head, because the links behind it are shared with the promises of the abandoned call.
+  // A follow-up also skips the scope of a stopped Observable or stream. It does so only at the head of the list, because
+  // the promises of that Observable or stream share the links behind the head, and must still find the scope.
   while (first && isFollowUpOf(first) && dropIfFinished(first)) first = skip(first.outer);
 
   for (let scope = first; scope; scope = scope.outer) scope.outer = skip(scope.outer);
@@ -188,8 +208,10 @@ function dropFinished(head: LeaseScope, next: InternalLease | undefined): LeaseS
 }
 
 /**
- * A dropped scope is emptied, because on Node 20 and 22 the promises of the next call still refer to it. Lost leases
- * stay, so that a task of that call still fails its fencing check.
+ * Returns whether the scope's call has finished, so that the scope can be removed from a list.
+ *
+ * It also empties such a scope to free its leases, because on Node 20 and 22 the promises of the next call still refer to
+ * the scope. Lost leases stay, so that a task that the finished call has left running still fails its fencing check.
  */
 function dropIfFinished(scope: LeaseScope): boolean {
   if (!scope.leases.every(({ isFinished }) => isFinished)) return false;
