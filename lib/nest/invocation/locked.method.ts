@@ -1,73 +1,152 @@
+/*
+ * One call of a `@Locked` method. There are three kinds of method, and each has its own function:
+ *
+ *   @Locked('order:<id>')                          callPlainMethod
+ *   @Locked('order:<id>', { transaction: true })   callTransactionalMethod
+ *   @Locked('report', { once: 'tick' })            callJobMethod
+ *
+ * The first two can also be message handlers. The message's Delivery then acquires the lock, because it must return a
+ * refused message to the broker.
+ */
+
 import { callJob } from './job.method.js';
-import { getHandlerContext, runWithoutHandlerContext } from './handler-context.js';
+import { getHandlerContext, type HandlerContext, runWithoutHandlerContext } from './handler-context.js';
 import { lockPromise, lockObservable } from '../results/locked-result.js';
 import type { RunUnderLock } from '../results/run-under-lock.js';
-import type { StreamingOptions } from '../results/streamed-result.js';
 import { getBoundLocker, warnIfInTransaction } from './lock.binding.js';
 import { LockUsageError } from '../../core/contract/errors.js';
-import type { LockedMethod, Method } from '../metadata/method.description.js';
+import type { Locker } from '../../core/locker.js';
+import type { HandlerCall } from '../messages/lock-attempt.js';
+import type { JobRule } from '../metadata/job.rule.js';
+import type { LockCallback, LockedMethod, Method } from '../metadata/method.description.js';
 import { isAsyncGenerator, isObservableResult, getStream } from '../results/result.kind.js';
 import { promiseOrObservable } from '../results/undeclared-result.js';
 import { TransactionalCall } from './transactional.call.js';
 
-/** Handles one call of a `@Locked` method. */
+interface Invocation {
+  readonly locked: LockedMethod;
+  readonly self: unknown;
+  readonly args: unknown[];
+  /** Only if NestJS calls the method as the handler of a request or a message. */
+  readonly context: HandlerContext | undefined;
+  /** Calls the method as the user has written it, without a lock. */
+  readonly invoke: () => unknown;
+}
+
 export function callLocked(locked: LockedMethod, method: Method, self: unknown, args: unknown[]): unknown {
-  const { rule, name } = locked;
   const context = getHandlerContext(locked);
+  const apply = (): unknown => Reflect.apply(method, self, args);
+  const invoke = context ? () => runWithoutHandlerContext(apply) : apply;
+  const invocation = { locked, self, args, context, invoke };
+
+  const { job, dataSource } = locked.rule;
+  if (job) return callJobMethod(invocation, job, dataSource);
+  if (dataSource !== undefined) return callTransactionalMethod(invocation, dataSource);
+  return callPlainMethod(invocation);
+}
+
+/** Returns what the method declares. An Observable or a stream keeps the lock until it ends. */
+function callPlainMethod(invocation: Invocation): unknown {
+  const { locked, context, invoke } = invocation;
   const disconnectSignal = context?.disconnectSignal;
-  const call = context
-    ? () => runWithoutHandlerContext(() => Reflect.apply(method, self, args))
-    : () => Reflect.apply(method, self, args);
-  const invoke = rule.dataSource === undefined ? call : async () => requireCompleteResult(name, await call());
-  const createTransaction = () =>
-    rule.dataSource === undefined ? undefined : new TransactionalCall(locked, rule.dataSource, self);
-  if (rule.job) {
-    const transaction = createTransaction();
-    const ticking = callJob(locked, rule.job, self, transaction?.begin(invoke) ?? invoke);
-    return transaction?.finish(ticking) ?? ticking;
+  const streaming = { stopsWhenLost: locked.rule.stopsWhenLost, disconnectSignal };
+  const runUnderLock: RunUnderLock = (body, signal = disconnectSignal) => runPlain(invocation, body, signal);
+
+  switch (locked.returns) {
+    case 'promise':
+      return lockPromise(runUnderLock, invoke, streaming);
+    case 'observable':
+      return lockObservable(runUnderLock, invoke, { ...streaming, isAwaited: false });
+    case 'undeclared':
+      return promiseOrObservable(
+        () => lockPromise(runUnderLock, invoke, streaming),
+        (isAwaited = false) => lockObservable(runUnderLock, invoke, { ...streaming, isAwaited }),
+      );
   }
-  const runUnderLock: RunUnderLock = (body, signal = disconnectSignal) => {
-    const locker = getBoundLocker(self, rule.backendName, name);
-    const transaction = createTransaction();
-    if (context?.delivery) {
-      const handling = context.delivery.run({
-        ...rule.describeCall(locker, { signal, args, self }, () => locked.resolveKeys(self, args)),
-        handler: name,
-        body,
-        wrap: (callback) => transaction?.begin(callback) ?? callback,
-      });
-      return transaction?.finish(handling) ?? handling;
-    }
-    const keys = locked.resolveKeys(self, args);
-    const details = { signal, args, self };
-    if (transaction) return transaction.run({ locker, keys, settings: rule.getCallSettings(locker, details), body });
-    warnIfInTransaction(self, name, () => rule.isReentrant(locker, keys));
-    return rule.run(locker, keys, details, body);
-  };
-  // With a transaction, the result is returned after COMMIT, so the lock must not wait for the client to read the
-  // result.
-  const streaming: StreamingOptions = {
-    stopsWhenLost: rule.stopsWhenLost,
-    disconnectSignal: rule.dataSource === undefined ? disconnectSignal : undefined,
-  };
-  const asPromise = () => lockPromise(runUnderLock, invoke, streaming);
-  // A method with a transaction must return a Promise, even if its return type is not declared.
-  if (rule.dataSource !== undefined) return asPromise();
-  const asObservable = (isAwaited = false) => lockObservable(runUnderLock, invoke, { ...streaming, isAwaited });
-  if (locked.returns === 'promise') return asPromise();
-  return locked.returns === 'observable' ? asObservable() : promiseOrObservable(asPromise, asObservable);
+}
+
+function runPlain(invocation: Invocation, body: LockCallback, signal: AbortSignal | undefined): Promise<unknown> {
+  const { locked, self, args, context } = invocation;
+  const { rule, name } = locked;
+  const locker = getBoundLocker(self, rule.backendName, name);
+
+  if (context?.delivery) {
+    return context.delivery.run(describeHandlerCall(invocation, locker, body, signal));
+  }
+
+  const keys = locked.resolveKeys(self, args);
+  warnIfInTransaction(self, name, () => rule.isReentrant(locker, keys));
+  return rule.run(locker, keys, { signal, args, self }, body);
+}
+
+/** Always returns a Promise, even if the method declares no return type. */
+function callTransactionalMethod(invocation: Invocation, dataSource: string): Promise<unknown> {
+  const { locked, context } = invocation;
+  // The result is returned after COMMIT, so the lock must not wait for the client to read it.
+  const streaming = { stopsWhenLost: locked.rule.stopsWhenLost, disconnectSignal: undefined };
+  const runUnderLock: RunUnderLock = (body, signal = context?.disconnectSignal) =>
+    runTransactional(invocation, dataSource, body, signal);
+
+  return lockPromise(runUnderLock, () => invokeToCompletion(invocation), streaming);
+}
+
+function runTransactional(
+  invocation: Invocation,
+  dataSource: string,
+  body: LockCallback,
+  signal: AbortSignal | undefined,
+): Promise<unknown> {
+  const { locked, self, args, context } = invocation;
+  const { rule, name } = locked;
+  const locker = getBoundLocker(self, rule.backendName, name);
+  const transaction = new TransactionalCall(locked, dataSource, self);
+
+  if (context?.delivery) {
+    const call = describeHandlerCall(invocation, locker, body, signal);
+    const handling = context.delivery.run({ ...call, wrap: (callback) => transaction.begin(callback) });
+    return transaction.finish(handling);
+  }
+
+  const keys = locked.resolveKeys(self, args);
+  const settings = rule.getCallSettings(locker, { signal, args, self });
+  return transaction.run({ locker, keys, settings, body });
+}
+
+/** The job acquires the lock, and decides whether this process runs the tick. */
+function callJobMethod(invocation: Invocation, job: JobRule, dataSource: string | undefined): Promise<unknown> {
+  const { locked, self, invoke } = invocation;
+  if (dataSource === undefined) return callJob(locked, job, self, invoke);
+
+  const transaction = new TransactionalCall(locked, dataSource, self);
+  const body = transaction.begin(() => invokeToCompletion(invocation));
+  return transaction.finish(callJob(locked, job, self, body));
+}
+
+/** Returns what a Delivery needs to acquire the handler's lock. */
+function describeHandlerCall(
+  { locked, self, args }: Invocation,
+  locker: Locker,
+  body: LockCallback,
+  signal: AbortSignal | undefined,
+): HandlerCall {
+  const call = locked.rule.describeCall(locker, { signal, args, self }, () => locked.resolveKeys(self, args));
+  return { ...call, handler: locked.name, body };
 }
 
 /**
+ * Calls a method that runs in a transaction.
+ *
  * @throws LockUsageError if the result keeps producing values after the method returns, when the transaction would
  * already be over
  */
-function requireCompleteResult(name: string, result: unknown): unknown {
+async function invokeToCompletion({ locked, invoke }: Invocation): Promise<unknown> {
+  const result = await invoke();
   const stream = getStream(result);
   if (!stream && !isObservableResult(result) && !isAsyncGenerator(result)) return result;
+
   stream?.destroy();
   const kind = isObservableResult(result) ? 'an Observable' : 'a stream';
   throw new LockUsageError(
-    `${name} returned ${kind}, which the \`transaction\` option does not support. Return the complete result, so that the transaction can commit.`,
+    `${locked.name} returned ${kind}, which the \`transaction\` option does not support. Return the complete result, so that the transaction can commit.`,
   );
 }
