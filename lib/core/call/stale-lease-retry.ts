@@ -22,7 +22,12 @@ import type { Call } from './call.js';
  * to be valid.
  */
 export function hasStaleLease(leases: readonly InternalLease[]): boolean {
-  return leases.some((lease, i) => lease.isStale && (i === leases.length - 1 || lease.remainingMs === 0));
+  return leases.some((lease, i) => isStale(lease) && (i === leases.length - 1 || lease.remainingMs === 0));
+}
+
+/** A reentrant call cannot get a newer lease, because the outer callback is already running. */
+function isStale(lease: InternalLease): boolean {
+  return !lease.isReentrant && !lease.hasHalfLeft;
 }
 
 export async function releaseUnused(leases: readonly InternalLease[]): Promise<void> {

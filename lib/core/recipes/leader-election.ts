@@ -84,7 +84,7 @@ export class LeaderElection {
     const lease = await this.#retryLoop.acquire(this.candidacy);
     if (!lease) return;
     // Other work can block the event loop or call `stop` between the grant and this line.
-    if (lease.isStale || this.#stop.signal.aborted) {
+    if (!lease.hasHalfLeft || this.#stop.signal.aborted) {
       await lease.releaseUnused();
       return;
     }

@@ -24,7 +24,7 @@ describe('a recursion on one key', () => {
 
     it.each<[string, (lease: InternalLease) => Spy]>([
       ['checks for a loss', () => jest.spyOn(HeldLease.prototype, 'detectLoss')],
-      ['requests for the state of the key', () => jest.spyOn(HeldLease.prototype, 'state', 'get')],
+      ['requests for the state of the key', () => jest.spyOn(HeldLease.prototype, 'isLive', 'get')],
       [
         'requests to reentrant leases',
         (lease) => jest.spyOn(Object.getPrototypeOf(lease) as InternalLease, 'storeKey', 'get'),

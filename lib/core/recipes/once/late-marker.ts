@@ -16,7 +16,7 @@ export class LateMarker {
     private readonly lease: HeldLease,
     private readonly run: StartedRun,
   ) {
-    lease.beforeMaxHoldRelease = () => this.#markInTime();
+    lease.setLastStep('maxHold', () => this.#markInTime());
   }
 
   /** For a run that can no longer finish. Resolves when no mark is in flight. */

@@ -127,7 +127,7 @@ async function recordEnd(execution: Execution, result: RunResult, endedAt: numbe
 /** @returns whether the outcome is recorded, and no other run has repeated the tick */
 async function recordOutcome(execution: Execution, record: SettledRecord): Promise<boolean> {
   const { records, lease, run, writeOptions, ownTexts } = execution;
-  lease.beforeShutdownRelease = undefined;
+  lease.setLastStep('shutdown', undefined);
   const hasFinishedInTime = lease.lostReason === undefined;
   let isRecorded = false;
 
@@ -193,7 +193,7 @@ function refundAtShutdown(records: Records, lease: HeldLease, run: RecordedRun):
   const { kind, text, interruptedRecord, mergeableStart } = run;
   const ownTexts = new Set([text]);
   if (kind !== 'scheduled' || !interruptedRecord) return ownTexts;
-  lease.beforeShutdownRelease = async () => {
+  lease.setLastStep('shutdown', async () => {
     ownTexts.add(serializeJobRecord(interruptedRecord));
     // No retries, because the time for the shutdown is used up.
     try {
@@ -202,7 +202,7 @@ function refundAtShutdown(records: Records, lease: HeldLease, run: RecordedRun):
     } catch (error) {
       lease.reportError(error);
     }
-  };
+  });
   return ownTexts;
 }
 
