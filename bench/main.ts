@@ -54,7 +54,7 @@ const program: Command = new Command('npm run bench --')
     ),
   )
   .addOption(
-    new Option('--resume', 'like --report, but keep the runs that are saved for this commit')
+    new Option('--resume', 'like --report, but keep the results that are saved for this commit')
       .implies({ report: true })
       .conflicts(PLANNED_OPTIONS),
   )

@@ -2,7 +2,7 @@ import { BUSY, getCaseNames, isSustained, OVERLOAD, RATES } from '../crowd/cases
 import { formatTable, formatValue } from '../support/format.js';
 import { getMedian } from './comparisons.js';
 
-const DATABASES = { PostgreSQL: 'postgres-crowd', MariaDB: 'mariadb-crowd' };
+const BENCHMARK = 'postgres-crowd';
 
 /** The metric of each column. */
 const ANSWER_COLUMNS = {
@@ -16,29 +16,35 @@ const ANSWER_COLUMNS = {
   'final p99': 'final p99 ms',
 };
 
-function findSustainedRate(benchmark: string): number | undefined {
-  return RATES.find((rate) => isSustained((metric) => getMedian(benchmark, getCaseNames(rate).normal, metric)));
+/** The metric of each column. */
+const CPU_COLUMNS = {
+  shop: 'CPU shop',
+  PostgreSQL: 'CPU database',
+  Redis: 'CPU Redis',
+  buyers: 'CPU buyers',
+  'machine busy': BUSY,
+};
+
+function findSustainedRate(): number | undefined {
+  return RATES.find((rate) => isSustained((metric) => getMedian(BENCHMARK, getCaseNames(rate).normal, metric)));
+}
+
+function listCells(name: string, columns: Readonly<Record<string, string>>): string[] {
+  return Object.values(columns).map((metric) => formatValue(Math.round(getMedian(BENCHMARK, name, metric))));
 }
 
 export function renderCrowdBlocks(): Record<string, string> {
-  const answers: string[][] = [];
-  const cpu: string[][] = [];
-  for (const [database, benchmark] of Object.entries(DATABASES)) {
-    const sustained = findSustainedRate(benchmark);
-    const rate = sustained ?? Math.min(...RATES);
-    const names = getCaseNames(rate);
-    const list = (name: string, metrics: readonly string[]): string[] =>
-      metrics.map((metric) => formatValue(Math.round(getMedian(benchmark, name, metric))));
-    const listAnswers = (name: string): string[] => list(name, Object.values(ANSWER_COLUMNS));
-    answers.push(
-      [database, sustained ? `**${rate}**` : `${rate}, not sustained`, ...listAnswers(names.normal)],
-      ['', formatValue(OVERLOAD * rate), ...listAnswers(names.overload)],
-    );
-    const shares = list(names.normal, ['CPU shop', 'CPU database', 'CPU Redis', 'CPU buyers', BUSY]);
-    cpu.push([database, ...shares.map((share) => `${share} %`)]);
-  }
+  const sustained = findSustainedRate();
+  const rate = sustained ?? Math.min(...RATES);
+  const { normal, overload } = getCaseNames(rate);
+
+  const answers = [
+    [sustained ? `**${rate}**` : `${rate}, not sustained`, ...listCells(normal, ANSWER_COLUMNS)],
+    [formatValue(OVERLOAD * rate), ...listCells(overload, ANSWER_COLUMNS)],
+  ];
+  const shares = listCells(normal, CPU_COLUMNS).map((share) => `${share} %`);
   return {
-    crowd: formatTable(['database', 'buyers/s', ...Object.keys(ANSWER_COLUMNS)], answers),
-    'crowd-cpu': formatTable(['database', 'shop', 'database server', 'Redis', 'buyers', 'machine busy'], cpu),
+    crowd: formatTable(['buyers/s', ...Object.keys(ANSWER_COLUMNS)], answers),
+    'crowd-cpu': formatTable(Object.keys(CPU_COLUMNS), [shares]),
   };
 }

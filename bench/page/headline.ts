@@ -1,6 +1,7 @@
 import { CASES, type Contestant, CROWDS, getMetric, LARGEST_CROWD } from '../sql/sale/names.js';
 import { formatValue } from '../support/format.js';
-import { getMedian } from './comparisons.js';
+import { getMedian, getRatio } from './comparisons.js';
+import { isEffect } from './effect.js';
 import { type Line, renderLineChart } from './line-chart.js';
 
 export const CHART_FILE = 'docs/images/hot-item.svg';
@@ -41,7 +42,9 @@ function describeChart(): string {
 /** Returns the figures of README.md. Whatever calls a method faster follows the results, which can change. */
 export function renderHeadline(): string {
   const sales = (contestant: Contestant): string => formatValue(getSales(contestant, LARGEST_CROWD));
-  const isManualFaster = getSales('manualBatch', LARGEST_CROWD) > getSales('batch', LARGEST_CROWD);
+  const metric = getMetric(LARGEST_CROWD, 'sales/s');
+  const manual = getRatio({ benchmark: BENCHMARK, metric, baseline: CASES.batch, subject: CASES.manualBatch });
+  const isManualFaster = isEffect(manual) && manual.median > 1;
   return [
     `With ${String(LARGEST_CROWD)} buyers for one item, \`batch\` makes **${sales('batch')} sales per second**, and a row lock ${sales('rowLock')}`,
     `(\`npm run bench -- ${BENCHMARK}\`; [method and all figures](docs/reference/performance.md#a-hot-product)).`,

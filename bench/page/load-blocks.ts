@@ -1,19 +1,15 @@
-import { formatRatio, formatTable, formatValue } from '../support/format.js';
+import { formatTable, formatValue } from '../support/format.js';
 import { countFailedCalls } from '../support/samples.js';
 import { getCase, getMedian, getRatio, LOCKED } from './comparisons.js';
+import { formatEffect } from './effect.js';
 
 const WAIT = 'wait p99 ms';
 
 /** `peers` maps the cases with which nestjs-locked is compared to their labels. */
 const BACKENDS: readonly { label: string; benchmark: string; peers: Readonly<Record<string, string>> }[] = [
-  {
-    label: 'Redis',
-    benchmark: 'redis-load-120',
-    peers: { Verrou: 'Verrou', 'redis-semaphore': 'redis-semaphore', 'raw SET NX PX': '`SET NX`' },
-  },
+  { label: 'Redis', benchmark: 'redis-load-120', peers: { Verrou: 'Verrou', 'redis-semaphore': 'redis-semaphore' } },
   { label: 'PostgreSQL', benchmark: 'postgres-load-120', peers: { pg_advisory_lock: 'advisory lock' } },
-  { label: 'MariaDB', benchmark: 'mariadb-load-120', peers: { GET_LOCK: '`GET_LOCK`' } },
-  { label: 'MongoDB', benchmark: 'mongodb-load-60', peers: { 'bare lock with polling': 'retried insert' } },
+  { label: 'MongoDB', benchmark: 'mongodb-load-60', peers: {} },
 ];
 
 const getRate = (benchmark: string): string => benchmark.replace(/^.*-/, '');
@@ -34,7 +30,7 @@ export function renderWaits(): string {
         const hasFailures = countFailures(baseline) + countFailures(LOCKED) > 0;
         const ratio = hasFailures
           ? 'none'
-          : formatRatio(getRatio({ benchmark, baseline, subject: LOCKED, metric: WAIT }));
+          : formatEffect(getRatio({ benchmark, baseline, subject: LOCKED, metric: WAIT }));
         return ['', variant ? `${text}, ${variant}` : text, ...results(baseline), ratio];
       }),
     ];

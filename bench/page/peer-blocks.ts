@@ -1,5 +1,6 @@
-import { formatRatio, formatTable, formatValue } from '../support/format.js';
+import { formatTable, formatValue } from '../support/format.js';
 import { getMedian, getRatio, LOCKED } from './comparisons.js';
+import { formatEffect } from './effect.js';
 
 const WORKLOADS: readonly (readonly [label: string, metric: string, subject: string])[] = [
   ['one caller on a free key', 'one worker, locks/s', LOCKED],
@@ -14,8 +15,9 @@ function renderPeer(benchmark: string, library: string, locks: Readonly<Record<s
     Object.entries(locks).map(([baseline, label], i) => [
       i === 0 ? workload : '',
       label,
-      ...[baseline, subject].map((name) => formatValue(getMedian(benchmark, name, metric))),
-      formatRatio(getRatio({ benchmark, metric, baseline, subject })),
+      subject === LOCKED ? formatValue(getMedian(benchmark, baseline, metric)) : 'as above',
+      i === 0 ? formatValue(getMedian(benchmark, subject, metric)) : '',
+      formatEffect(getRatio({ benchmark, metric, baseline, subject })),
     ]),
   );
   return formatTable(['workload', 'lock', `${library}, locks/s`, `${LOCKED}, locks/s`, 'ratio'], rows);

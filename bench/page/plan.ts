@@ -1,7 +1,7 @@
 /*
  * The rounds and warm-ups behind docs/reference/performance.md.
  *
- * A round measures a busy key for 20 s, each crowd on the hot product for 1.25 s, the other sales for 2 s, and the rest for
+ * A round measures a busy key for 10 s, each crowd on the hot product for 1.5 s, the other sales for 2 s, and the rest for
  * 1 s. The time of the imports is the median of three new processes in each round.
  *
  * A compiler optimises code after a number of calls, so a warm-up of a fixed time would leave a slower lock colder. These
@@ -21,11 +21,8 @@
 /** How one benchmark of docs/reference/performance.md is measured. */
 export interface PlanEntry {
   readonly name: string;
-  /** The value of `--only`. */
-  readonly only: string;
-  /** The number of separate runs. Other benchmarks run between them. */
-  readonly runs: number;
-  /** The number of rounds in each run. */
+  /** The cases that the page does not need. */
+  readonly without: readonly string[];
   readonly rounds: number;
   /** How long each case is measured per round. */
   readonly seconds: number;
@@ -33,58 +30,37 @@ export interface PlanEntry {
   readonly packages: readonly string[];
 }
 
-const LOCKED = 'nestjs-locked';
-
-function entry(name: string, only: string, ...packages: string[]): PlanEntry {
-  return { name, only, runs: 1, rounds: 3, seconds: 1, packages };
+function entry(name: string, settings: Partial<PlanEntry> = {}): PlanEntry {
+  return { name, without: [], rounds: 3, seconds: 1, packages: [], ...settings };
 }
 
-/** A sale of one hot product. The control without a lock is left out. */
-function sale(name: string): PlanEntry {
-  return { ...entry(name, `UPDATE,SET NX,${LOCKED}`), seconds: 1.25 };
-}
-
-/** The wait for a busy key. Its 99th percentile needs long rounds. */
-function load(name: string, ...packages: string[]): PlanEntry {
-  return { ...entry(name, '', ...packages), seconds: 20 };
-}
-
-/** The two short Redis benchmarks have three runs. */
+/** The benchmarks whose effects are small, or whose rounds vary most, have more than three rounds. */
 export const PLAN: readonly PlanEntry[] = [
-  // Sequential latency varies most between rounds, so its range needs more of them.
-  { ...entry('redis-new-keys', '', 'ioredis', '@verrou/core'), runs: 3, rounds: 5 },
-  { ...entry('redis-contended', LOCKED), runs: 3, rounds: 2 },
-  { ...entry('redis-module-cost', '', '@nestjs/core'), rounds: 7 },
-  { ...entry('redis-locked-route', ''), rounds: 7 },
-  { ...entry('fence-round-trips', '', 'pg', 'mysql2', 'typeorm'), rounds: 1 },
-  sale('postgres-sale'),
-  sale('mariadb-sale'),
+  entry('redis-new-keys', { rounds: 5, packages: ['ioredis', '@verrou/core'] }),
+  entry('redis-contended', { rounds: 5, without: ['no lock'] }),
+  entry('redis-module-cost', { rounds: 5, packages: ['@nestjs/core'] }),
+  entry('redis-locked-route', { rounds: 5, seconds: 2 }),
+  entry('fence-round-trips', { rounds: 1, packages: ['pg', 'mysql2', 'typeorm'] }),
+  entry('postgres-sale', { rounds: 5, seconds: 1.5, without: ['no lock'] }),
   // A round sends a fixed number of buyers in each case, and takes up to three minutes.
-  { ...entry('postgres-crowd', ''), rounds: 1 },
-  { ...entry('mariadb-crowd', ''), rounds: 1 },
-  { ...entry('postgres-new-products', ''), seconds: 2 },
-  { ...entry('mariadb-new-products', ''), seconds: 2 },
-  { ...entry('postgres-cpu', '', '@nestjs/core'), rounds: 5, seconds: 2 },
-  { ...entry('mariadb-cpu', ''), rounds: 5, seconds: 2 },
-  entry('postgres-new-keys', ''),
-  entry('mariadb-new-keys', ''),
-  entry('sqlite-uncontended', '', 'better-sqlite3'),
-  entry('mongodb-uncontended', '', 'mongodb'),
-  load('redis-load-120', 'redis-semaphore'),
-  load('postgres-load-120'),
-  load('mariadb-load-120'),
-  load('mongodb-load-60'),
-  entry('redisson', ''),
-  entry('curator', '', 'node-zookeeper-client'),
+  entry('postgres-crowd', { rounds: 1 }),
+  // These two locks are faster on the driver than on TypeORM.
+  entry('postgres-new-products', { seconds: 2, without: ['pg_advisory_xact_lock, TypeORM', 'SET NX, TypeORM'] }),
+  entry('postgres-cpu', { rounds: 5, seconds: 2 }),
+  entry('postgres-cpu-node-20', { rounds: 5, seconds: 2 }),
+  entry('postgres-new-keys'),
+  entry('mariadb-new-keys'),
+  entry('sqlite-uncontended', { packages: ['better-sqlite3'] }),
+  entry('mongodb-uncontended', { packages: ['mongodb'] }),
+  // A 99th percentile needs long rounds. `SET NX` polls like the two libraries, and has the same waits.
+  entry('redis-load-120', { seconds: 10, without: ['raw SET NX PX'], packages: ['redis-semaphore'] }),
+  entry('postgres-load-120', { seconds: 10 }),
+  // At this rate, most calls of the retried insert time out, so it gives no ratio.
+  entry('mongodb-load-60', { seconds: 10, without: ['bare lock with polling'] }),
+  // These count the keys that one process can hold.
+  entry('redis-exclusive-10000', { rounds: 1 }),
+  entry('postgres-exclusive-10000', { rounds: 1 }),
+  entry('postgres-shared-10000', { rounds: 1 }),
+  entry('redisson'),
+  entry('curator', { packages: ['node-zookeeper-client'] }),
 ];
-
-/** Orders the runs so that the first is at the start, the second in the middle and the third at the end. */
-export function scheduleRuns(entries: readonly PlanEntry[]): { entry: PlanEntry; run: number }[] {
-  const listRuns = (run: number, from: readonly PlanEntry[]): { entry: PlanEntry; run: number }[] =>
-    from.filter(({ runs }) => runs >= run).map((each) => ({ entry: each, run }));
-  const middle = PLAN.findIndex(({ name }) => name.includes('-load-'));
-  const [early, late] = [PLAN.slice(0, middle), PLAN.slice(middle)];
-  return [...listRuns(1, early), ...listRuns(2, PLAN), ...listRuns(1, late), ...listRuns(3, PLAN)].filter((each) =>
-    entries.includes(each.entry),
-  );
-}

@@ -7,14 +7,14 @@ export const RESULTS_FOLDER = 'bench/results';
 export interface Result {
   readonly name: string;
   readonly settings: string;
+  /** The version of nestjs-locked in package.json. */
+  readonly version: string;
   /** Ends with `-dirty` if the library, the sample or the benchmarks had uncommitted changes. */
   readonly commit: string;
   readonly machine: string;
   /** The versions of Node, the servers and the libraries. */
   readonly versions: Readonly<Record<string, string>>;
   readonly seconds: number;
-  readonly runs: number;
-  /** The number of rounds in each run. The rows list the rounds of all runs in order. */
   readonly rounds: number;
   readonly better?: 'more' | 'less' | undefined;
   readonly rows: readonly Samples[];

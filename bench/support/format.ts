@@ -5,13 +5,19 @@ export function formatValue(value: number): string {
   return value.toLocaleString('en', { maximumSignificantDigits: 3 });
 }
 
-/** Formats a ratio and its range. The range is rounded outwards, so that it contains every round. */
-export function formatRatio({ median, min, max }: Spread): string {
+/** Rounds a ratio for display. Its range is rounded outwards, so that it contains every round. */
+export function roundRatio({ median, min, max }: Spread): Record<keyof Spread, string> {
   const decimals = median < 3 ? 2 : median < 30 ? 1 : 0;
   const format = (value: number, round: (value: number) => number): string =>
     // Without toPrecision(), 1.1 × 100 would be rounded up to 111.
     (round(Number((value * 10 ** decimals).toPrecision(12))) / 10 ** decimals).toFixed(decimals);
-  return `${format(median, Math.round)} × (${format(min, Math.floor)}–${format(max, Math.ceil)})`;
+  return { median: format(median, Math.round), min: format(min, Math.floor), max: format(max, Math.ceil) };
+}
+
+/** Formats a ratio and its range. */
+export function formatRatio(ratio: Spread): string {
+  const { median, min, max } = roundRatio(ratio);
+  return `${median} × (${min}–${max})`;
 }
 
 /** Formats a Markdown table. */

@@ -58,15 +58,3 @@ export function selectBestVariants(rows: readonly Samples[], better: Benchmark['
   }
   return [...best.values()];
 }
-
-/** Appends the rounds of a later run to the rows that both runs have. */
-export function appendRounds(earlier: readonly Samples[], later: readonly Samples[]): Samples[] {
-  return earlier.flatMap((row) => {
-    const next = later.find((other) => getLabel(other) === getLabel(row));
-    if (!next) return [];
-    const columns = Object.entries(row.metrics).map(
-      ([metric, values]) => [metric, [...values, ...(next.metrics[metric] ?? [])]] as const,
-    );
-    return [{ ...row, metrics: Object.fromEntries(columns) }];
-  });
-}

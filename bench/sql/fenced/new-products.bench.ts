@@ -8,13 +8,20 @@ import { timeEach } from '../../support/pairs.js';
 import { StartBarrier } from '../../support/start-barrier.js';
 import { assertNoViolations, NESTJS_LOCKED } from '../../support/subject.js';
 import { ENGINE_NAMES } from '../support/cases.js';
-import { ADVISORY_LOCKS, IN_DATABASE, onTypeorm, ROW_LOCK, SET_NX, WITH_TYPEORM } from './case-names.js';
+import {
+  ADVISORY_LOCKS,
+  IN_DATABASE,
+  NEW_PRODUCT_PROCESSES as PROCESSES,
+  onTypeorm,
+  ROW_LOCK,
+  SET_NX,
+  WITH_TYPEORM,
+} from './case-names.js';
 import { type Phase, runSales } from './new-products.work.js';
 import type { Method } from './sellers.js';
 import { countWrongStocks, createTables } from './stock.js';
 import { DELAY, DELAY_MS, type ProxiedServers, withProxiedServers } from './wire.js';
 
-const PROCESSES = 4;
 const WARM_UP: Phase = { from: 0, until: 2_000 };
 /** The pause after a phase, in which its remaining sales finish. Each request then belongs to one phase. */
 const GAP_MS = 400;

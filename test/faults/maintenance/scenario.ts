@@ -3,7 +3,7 @@
  * third starts as soon as the operation has switched servers. Each instance is a process with the default options. It
  * locks new keys at a steady rate, competes for one long hold, makes fenced sales of one item, and runs `once()` tasks.
  *
- * Each run prints its disruption, which is the source of the times in docs/reference/performance.md.
+ * Each run prints its disruption.
  */
 
 import { printNote } from '../../support/print-note.js';

@@ -25,7 +25,7 @@ const work = (): Promise<void> => fleet.sleep(5);
 const countRuns = (): number => outcomes.filter((outcome) => outcome === 'ran').length;
 const getFailures = (): string[] => outcomes.filter((outcome) => !['ran', 'LOCK_TIMEOUT'].includes(outcome));
 
-// docs/reference/performance.md quotes these tests. About 50 calls run with heartbeats, and about 85 without them.
+// About 50 calls run with heartbeats, and about 85 without them.
 it.each([
   { options: {}, minRuns: 30 },
   { options: { heartbeat: false }, minRuns: 70 },

@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
+import { readOwnVersion } from '../../../bench/page/environment.js';
 import { PLAN } from '../../../bench/page/plan.js';
 import { readResult, RESULTS_FOLDER } from '../../../bench/page/results.js';
 import { renderFiles } from '../../../bench/page/write-page.js';
@@ -11,8 +12,24 @@ it('the pages and the chart match the raw results (regenerate them with `npm run
     expect(normalise(readFileSync(file, 'utf8'))).toBe(normalise(text));
 });
 
-it.each(PLAN)('the raw results of $name have all runs and rounds', ({ name, runs, rounds }) => {
-  expect(readResult(name)).toMatchObject({ runs, rounds });
+it.each(PLAN)('the raw results of $name have all rounds', ({ name, rounds }) => {
+  expect(readResult(name)?.rounds).toBeGreaterThanOrEqual(rounds);
+});
+
+it('no raw result is from an earlier minor version (measure again with `npm run bench -- --node 24 --report`)', () => {
+  const getMinorVersion = (version = ''): string => version.split('.').slice(0, 2).join('.');
+  const current = getMinorVersion(readOwnVersion());
+
+  const outdated = PLAN.filter(({ name }) => getMinorVersion(readResult(name)?.version) !== current);
+  expect(outdated.map(({ name }) => name)).toEqual([]);
+});
+
+it('the page prints no ratio whose range includes 1', () => {
+  const ranges = [...readFileSync('docs/reference/performance.md', 'utf8').matchAll(/× \(([\d.]+)–([\d.]+)\)/g)];
+  const noisy = ranges.filter(([, min, max]) => Number(min) <= 1 && Number(max) >= 1);
+
+  expect(ranges).not.toEqual([]);
+  expect(noisy.map(([text]) => text)).toEqual([]);
 });
 
 it('only the planned benchmarks have raw results', () => {
