@@ -1,4 +1,9 @@
-import { planJestRuns, readTestOptions, selectProjects } from '../../../scripts/support/test-options.mjs';
+import {
+  planJestRuns,
+  readTestOptions,
+  selectProjects,
+  splitIntoParts,
+} from '../../../scripts/support/test-options.mjs';
 
 const read = (line: string) => readTestOptions(line.split(' ').filter(Boolean), {});
 
@@ -31,6 +36,12 @@ describe('the arguments of npm test', () => {
     ['--project unit --project redis', /only once/],
     ['--with', /--with needs a version/],
     ['--only postgres', /--only needs one of these names: nestjs-12\.7, nestjs-11, /],
+    ['--all --backend zookeper', /--backend needs one of these names: redis, postgres, /],
+    ['--all --backend', /--backend needs one of these names/],
+    ['--backend redis', /--backend needs a full run/],
+    ['--all --backend redis --project timing', /--backend selects its own specs/],
+    ['--all --backend redis --only nestjs-11', /--backend selects its own specs/],
+    ['--all --backend redis sqlite', /--backend selects its own specs/],
   ])('rejects "%s" with an explanation', (line, message) => {
     expect(() => read(line)).toThrow(message);
   });
@@ -38,8 +49,7 @@ describe('the arguments of npm test', () => {
 
 describe('the Jest runs of a command', () => {
   function plan(line: string): string[] {
-    const options = read(line);
-    const runs = planJestRuns(selectProjects(options), options);
+    const runs = splitIntoParts(read(line)).flatMap((part) => planJestRuns(selectProjects(part), part));
     return runs.map(({ args, projects }) => [...args, 'in', ...projects].join(' '));
   }
 
@@ -50,6 +60,7 @@ describe('the Jest runs of a command', () => {
     ['--faults --project harness', ['in harness']],
     ['--all --project harness -t redis', ['-t redis --maxWorkers=1 in harness']],
     ['--faults --project timing -w 3', ['--maxWorkers=1 in timing']],
+    ['--all --backend mongodb', ['--maxWorkers=1 in mongodb']],
   ])('for "%s" are %j', (line, runs) => {
     expect(plan(line)).toEqual(runs);
   });
@@ -65,6 +76,22 @@ describe('the Jest runs of a command', () => {
     expect(plan('--only mikro-orm-7.1')).toEqual(['clients/mikro-orm/branches in slow']);
     expect(plan('--only nestjs-11')[1]).toMatch(/ --maxWorkers=1 in mongodb extras$/);
     expect(() => plan('--faults --only mikro-orm-7.1')).toThrow('test:faults has no specs of mikro-orm-7.1');
+  });
+
+  it("select a backend's specs by folder, and its tests in the other specs by name", () => {
+    expect(plan('--all --backend zookeeper -w 2')).toEqual([
+      '/zookeeper/ -w 2 in faults',
+      '/zookeeper/ --maxWorkers=1 in timing',
+      '/zookeeper/ /maintenance/ --maxWorkers=1 in extras',
+      '-t zookeeper --testPathIgnorePatterns=/zookeeper/ -w 2 in faults',
+      '-t zookeeper --testPathIgnorePatterns=/zookeeper/ --maxWorkers=1 in timing',
+      '-t zookeeper --testPathIgnorePatterns=/zookeeper/ --maxWorkers=1 in harness',
+    ]);
+  });
+
+  it("may skip tests only where they select a backend's tests by name", () => {
+    const parts = splitIntoParts(read('--all --backend mysql'));
+    expect(parts.map(({ filtersByName }) => filtersByName)).toEqual([false, false, false, true, true, true, false]);
   });
 
   it('look in every project for a spec that npm test is given', () => {
