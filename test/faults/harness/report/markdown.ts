@@ -24,12 +24,13 @@ export function formatRuleCounts(counts: Cell['violations']): string {
     .join(', ');
 }
 
-/** Names the commits and machines of some results. */
-export function formatSources(results: readonly Pick<Cell, 'commit' | 'machine'>[]): string {
+/** Names the versions, commits and machines of some results. */
+export function formatSources(results: readonly Pick<Cell, 'version' | 'commit' | 'machine'>[]): string {
+  const versions = distinct(results.map(({ version }) => version));
   const commits = [...new Set(results.map(({ commit }) => `\`${commit}\``))];
   const code =
     commits.length > 1
       ? `commits ${distinct(commits)}, which do not differ in the measured code`
       : `commit ${distinct(commits)}`;
-  return `Measured on ${code} (${distinct(results.map(({ machine }) => machine))})`;
+  return `Measured on version ${versions}, ${code} (${distinct(results.map(({ machine }) => machine))})`;
 }

@@ -103,4 +103,5 @@ npm run faults -- --compare failover                                   # the fai
 npm run faults -- --all --compare --report                             # generates the rest of this page
 \`\`\`
 
-A failed run prints the command that reproduces it. The page never mixes results of different versions of the locking code.`;
+A failed run prints the command that reproduces it. The matrix and the comparison always come from the same locking code.
+The failover is measured separately, and names its own version and commit.`;

@@ -8,6 +8,7 @@ let folder: string;
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'nestjs-locked-source-'));
   mkdirSync(join(folder, 'lib'));
+  writeFileSync(join(folder, 'package.json'), '{ "version": "1.2.3" }');
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
@@ -37,6 +38,13 @@ describe('the source of fault results', () => {
     commit({ 'lib/c.ts': '2' });
     expect(currentSource(folder).lib).not.toBe(first.lib);
     expect(hashMeasuredCode(first.commit, folder)).toBe(first.lib);
+  });
+
+  it('names the version of the package, which must be committed', () => {
+    commit({ 'lib/a.ts': '' });
+    expect(currentSource(folder).version).toBe('1.2.3');
+    writeFileSync(join(folder, 'package.json'), '{ "version": "1.3.0" }');
+    expect(() => currentSource(folder)).toThrow(/Commit these changes first.*package\.json/s);
   });
 
   it('is unknown without git or with uncommitted code, which only a report rejects', () => {

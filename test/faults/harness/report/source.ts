@@ -1,6 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import { availableParallelism, cpus } from 'node:os';
+import { join } from 'node:path';
 import { listMeasuredCode } from './measured-code.js';
 
 /** The report cannot be written because it would be misleading. */
@@ -8,16 +10,18 @@ export class ReportError extends Error {}
 
 /** The code and the machine that a result was measured on. */
 export interface Source {
+  /** The version in package.json. Unlike the commit, it tells the age of a result in a shallow clone too. */
+  readonly version: string;
   readonly commit: string;
   /** A hash of the files of lib/ that the harness runs. Results belong in the same report only if it is equal. */
   readonly lib: string;
   readonly machine: string;
 }
 
-/** The folders whose code decides the result of a run. */
-const MEASURED = ['lib', 'test/faults/harness', 'test/support'];
+/** The code that decides the result of a run, and the file with its version. */
+const MEASURED = ['lib', 'test/faults/harness', 'test/support', 'package.json'];
 /** What the harness can import. `test/support` borrows helpers from the sample application. */
-const IMPORTABLE = [...MEASURED, 'sample-app', 'package.json'];
+const IMPORTABLE = [...MEASURED, 'sample-app'];
 
 /** @throws ReportError if there is no commit, or the working tree differs from the commit that the report would name */
 export function currentSource(cwd = process.cwd()): Source {
@@ -27,6 +31,7 @@ export function currentSource(cwd = process.cwd()): Source {
   }
   const processors = `${availableParallelism()} × ${cpus()[0]?.model.trim() ?? 'unknown CPU'}`;
   return {
+    version: readPackageVersion(cwd),
     commit: git(cwd, ['rev-parse', '--short=7', 'HEAD']),
     lib: hashMeasuredCode('HEAD', cwd),
     machine: `Node ${process.version}, ${process.platform} ${process.arch}, ${processors}`,
@@ -42,6 +47,11 @@ export function findSource(onUnknown: (message: string) => void, cwd = process.c
     onUnknown(`The results of this run are not stored. ${error.message}`);
     return undefined;
   }
+}
+
+export function readPackageVersion(cwd = process.cwd()): string {
+  const { version } = JSON.parse(readFileSync(join(cwd, 'package.json'), 'utf8')) as { version: string };
+  return version;
 }
 
 /** Returns a hash of the files of lib/ that the harness runs, as they are in a commit. */

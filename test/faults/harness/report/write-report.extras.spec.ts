@@ -24,7 +24,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 
-const SOURCE = { commit: 'aaaaaaa', lib: 'lib-a', machine: 'a machine' };
+const SOURCE = { version: '1.2.3', commit: 'aaaaaaa', lib: 'lib-a', machine: 'a machine' };
 const OVERLAP = [{ rule: 'overlap', description: '' }] as const;
 
 const run = (fault: string, overrides: Partial<Run> = {}): Run => ({
@@ -91,7 +91,7 @@ describe('the fault report', () => {
     expect(merged).toContain('commits `aaaaaaa` and `bbbbbbb`');
     expect(cellsWith('Passed', merged)).toBe(2);
     const page = report([run('F03')], { ...SOURCE, commit: 'ccccccc', lib: 'lib-c' });
-    expect(page).toContain('Measured on commit `ccccccc`');
+    expect(page).toContain('Measured on version 1.2.3, commit `ccccccc`');
     expect(cellsWith('Passed', page)).toBe(1);
     expect(() => writeReport('lib-d', store, root)).toThrow('pass --commit aaaaaaa or bbbbbbb or ccccccc');
   });

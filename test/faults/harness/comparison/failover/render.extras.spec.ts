@@ -18,10 +18,10 @@ describe('the results of the failover comparison', () => {
     expect(renderSentence(comparison)).toMatch(/\*\*2 times.* and 9 to 13 times .* or 0 to 1 times/s);
   });
 
-  it('show every round, and name the commit', () => {
-    const text = renderResults(comparison, { commit: 'aaaaaaa', lib: 'lib-a', machine: 'a machine' });
+  it('show every round, and name the version and the commit', () => {
+    const text = renderResults(comparison, { version: '1.2.3', commit: 'aaaaaaa', lib: 'lib-a', machine: 'a machine' });
     expect(text).toContain('| Verrou | 13 | 5, 8 | 0 | 200 | 50 ms |');
-    expect(text).toContain('commit `aaaaaaa`');
+    expect(text).toContain('Measured on version 1.2.3, commit `aaaaaaa`');
   });
 
   it('fail only for a second holder of nestjs-locked with its defaults', () => {

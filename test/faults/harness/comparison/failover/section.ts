@@ -29,7 +29,7 @@ const LIMITS = `### Limits of this measurement
 /**
  * Renders the section of docs/reference/faults.md on a planned failover.
  *
- * @param figures the output of `renderResults()`. The failover is measured separately, and names its own commit
+ * @param figures the output of `renderResults()`. The failover is measured separately, and names its own version and commit
  */
 export function renderFailoverSection(figures = 'Not measured.'): string {
   return [INTRODUCTION, formatBlock(FAILOVER_BLOCK, figures), LIMITS].join('\n\n');
