@@ -91,7 +91,8 @@ describe('the Jest runs of a command', () => {
 
   it("may skip tests only where they select a backend's tests by name", () => {
     const parts = splitIntoParts(read('--all --backend mysql'));
-    expect(parts.map(({ filtersByName }) => filtersByName)).toEqual([false, false, false, true, true, true, false]);
+    const expected = [false, false, false, true, true, true, false];
+    expect(parts).toMatchObject(expected.map((filtersByName) => ({ filtersByName })));
   });
 
   it('look in every project for a spec that npm test is given', () => {
