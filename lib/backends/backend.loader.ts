@@ -41,8 +41,11 @@ export async function loadBackend(text: string, options: object = {}): Promise<L
   const supported = Object.keys(LOADERS).map((name) => `${name}:`);
   const load = scheme !== undefined && Object.hasOwn(LOADERS, scheme) ? LOADERS[scheme] : undefined;
   if (load) return await load({ ...options, url });
-  if (/^\p{Quotation_Mark}/u.test(url))
+
+  if (/^\p{Quotation_Mark}/u.test(url)) {
     throw new LockOptionsError('backend', 'starts with a quotation mark. Remove the quotes around the URL.');
+  }
+
   const problem = scheme === undefined ? 'is not a URL' : `has the unsupported URL scheme '${scheme.slice(0, 20)}:'`;
   throw new LockOptionsError('backend', `${problem}. Use a URL that starts with one of: ${supported.join(', ')}`);
 }
@@ -56,6 +59,7 @@ async function loadSqlite({ url, ...options }: UrlOptions): Promise<LockBackend>
 
 async function loadRedis(options: UrlOptions): Promise<LockBackend> {
   const { openRedis } = await import('./redis/redis.options.js');
+
   try {
     return openRedis(options, await import('ioredis'));
   } catch (cause) {
@@ -65,6 +69,7 @@ async function loadRedis(options: UrlOptions): Promise<LockBackend> {
 
 async function loadPostgres(options: UrlOptions): Promise<LockBackend> {
   const { openPostgres } = await import('./sql/postgres/postgres.options.js');
+
   try {
     return openPostgres(options, (await import('pg')).default);
   } catch (cause) {
@@ -74,6 +79,7 @@ async function loadPostgres(options: UrlOptions): Promise<LockBackend> {
 
 async function loadMysql(options: UrlOptions): Promise<LockBackend> {
   const { openMysql } = await import('./sql/mysql/mysql.options.js');
+
   try {
     return openMysql(options, (await import('mysql2')).default);
   } catch (cause) {
@@ -83,6 +89,7 @@ async function loadMysql(options: UrlOptions): Promise<LockBackend> {
 
 async function loadZookeeper(options: UrlOptions): Promise<LockBackend> {
   const { openZookeeper } = await import('./zookeeper/zookeeper.options.js');
+
   try {
     return openZookeeper(options, (await import('node-zookeeper-client')).default.createClient);
   } catch (cause) {
@@ -92,6 +99,7 @@ async function loadZookeeper(options: UrlOptions): Promise<LockBackend> {
 
 async function loadCassandra(options: UrlOptions): Promise<LockBackend> {
   const { openCassandra } = await import('./cassandra/cassandra.options.js');
+
   try {
     return openCassandra(options, (await import('cassandra-driver')).default);
   } catch (cause) {

@@ -26,8 +26,11 @@ export class Arguments {
   constructor(args: readonly string[], flags: Flags, takesProgram = false) {
     const end = takesProgram && args.includes('--') ? args.indexOf('--') : args.length;
     const { values, positionals } = parse(args.slice(0, end), flags);
-    if (positionals.some((operand) => URL_WITH_PASSWORD.test(operand)))
+
+    if (positionals.some((operand) => URL_WITH_PASSWORD.test(operand))) {
       throw new CliError('An argument looks like a backend URL. Pass the URL with --url, or set LOCK_URL.');
+    }
+
     this.program = args.slice(end + 1);
     this.#operands = positionals;
     this.#values = values;
@@ -67,6 +70,7 @@ function parse(args: string[], flags: Flags) {
   const options = Object.entries(flags).map(
     ([name, { value, short }]) => [name, { type: value ? 'string' : 'boolean', ...(short && { short }) }] as const,
   );
+
   try {
     return parseArgs({ args, options: Object.fromEntries(options), allowPositionals: true });
   } catch (error) {

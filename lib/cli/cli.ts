@@ -22,6 +22,7 @@ const COMMANDS: ReadonlyMap<string, Command> = new Map(
 /** Runs one command line, and returns its exit code. Never rejects. */
 export async function runCli(argv: readonly string[], streams: Streams): Promise<number> {
   redirectWarnings((message) => streams.stderr.warn(message));
+
   try {
     return await dispatch(argv, streams);
   } catch (error) {
@@ -35,15 +36,18 @@ export async function runCli(argv: readonly string[], streams: Streams): Promise
 
 async function dispatch([name, ...rest]: readonly string[], streams: Streams): Promise<number> {
   if (name === 'help' && rest[0] !== undefined) return await dispatch([rest[0], '--help'], streams);
+
   if (name === undefined || ['help', '--help', '-h'].includes(name)) {
     printOverview(name === undefined ? streams.stderr : streams.stdout, COMMANDS);
     return name === undefined ? EXIT.usage : EXIT.ok;
   }
+
   if (name === '--version') {
     const manifest = createRequire(import.meta.url)('nestjs-locked/package.json') as { version: string };
     streams.stdout.line(manifest.version);
     return EXIT.ok;
   }
+
   const command = COMMANDS.get(name);
   if (!command) throw new CliError(`The first argument must be a command: ${[...COMMANDS.keys()].join(', ')}.`);
   const args = new Arguments(rest, { ...command.flags, ...TARGET_FLAGS, ...HELP_FLAG }, command.takesProgram);

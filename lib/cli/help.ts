@@ -25,10 +25,12 @@ export function printOverview(output: Output, commands: ReadonlyMap<string, Comm
 
 export function printCommandHelp(output: Output, name: string, command: Command): void {
   output.line(styled('bold', 'Usage:'), ` nestjs-locked ${name} [options] ${command.operands}`.trimEnd());
+
   for (const paragraph of command.description) {
     output.line();
     output.paragraph(paragraph);
   }
+
   printSection(output, 'Options', toRows({ ...command.flags, ...HELP_FLAG }));
   printTargetFlags(output);
   printSection(output, 'Exit codes', Object.entries({ ...COMMON_EXIT_CODES, ...command.exitCodes }));

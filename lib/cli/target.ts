@@ -46,11 +46,15 @@ export class Target {
     const query = new URLSearchParams(/\?(.*)/s.exec(url)?.[1]);
     this.#flagOptions = pickOptions((name) => args.getText(name));
     this.options = { ...pickOptions((name) => query.get(name) ?? undefined), ...this.#flagOptions };
+
     for (const [name, value] of Object.entries(this.#flagOptions)) {
-      if (this.engine.flags?.includes(name) === false)
+      if (this.engine.flags?.includes(name) === false) {
         throw new CliError(`--${name} does not apply to a ${this.scheme}: URL. Remove it.`);
-      if ((query.get(name) ?? value) !== value)
+      }
+
+      if ((query.get(name) ?? value) !== value) {
         throw new CliError(`--${name} differs from \`${name}\` in the backend URL. Remove one of them.`);
+      }
     }
   }
 
@@ -74,6 +78,7 @@ export class Target {
   async withLocker<T>(access: 'inspect' | 'lock', work: (locker: Locker) => Promise<T>): Promise<T> {
     const backend = await loadBackend(access === 'lock' ? this.url : removeCreateTable(this.url), this.#flagOptions);
     const locker = new Locker(backend, { namespace: this.namespace || undefined });
+
     try {
       await this.engine.verify?.(this, access);
       return await work(locker);
@@ -93,8 +98,11 @@ export class Target {
 /** Some readers of env files, such as `docker run --env-file`, keep line endings, quotes and comments in the value. */
 function cleanSetting(name: string, text = ''): string {
   const value = text.trim();
-  if (/^\p{Quotation_Mark}/u.test(value))
+
+  if (/^\p{Quotation_Mark}/u.test(value)) {
     throw new CliError(`${name} starts with a quotation mark. Remove the quotes where the value is set.`);
+  }
+
   if (/\s[#;]/.test(value)) process.emitWarning(`${name} seems to end with a comment. Move it to a line of its own.`);
   return value;
 }

@@ -93,33 +93,46 @@ export function validateLockerOptions(backend: Partial<LockBackend> | undefined,
       `must be a lock backend, the result of a backend factory. ${BACKEND_FACTORY_ADVICE}`,
     );
   }
+
   assertObject('options', options);
   const provided = new Map(Object.entries(options));
   const perCallOption = PER_CALL_OPTIONS.find((option) => provided.get(option) !== undefined);
-  if (perCallOption !== undefined)
+
+  if (perCallOption !== undefined) {
     throw new LockOptionsError(
       perCallOption,
       'cannot be a default for all locks. Set it on the individual call or decorator.',
     );
-  if (options.mode === 'shared')
+  }
+
+  if (options.mode === 'shared') {
     throw new LockOptionsError(
       'mode',
       "cannot be 'shared' by default for all locks. Set it on the individual call or decorator.",
     );
+  }
+
   const { name = 'default', clock = systemClock, checkOrder = true } = options;
   if (typeof name !== 'string' || name === '') throw new LockOptionsError('name', 'must be a non-empty string.');
   parseBoolean('checkOrder', checkOrder);
-  if (typeof (clock as Clock | null)?.setTimer !== 'function')
+
+  if (typeof (clock as Clock | null)?.setTimer !== 'function') {
     throw new LockOptionsError('clock', 'must be a Clock: an object with mono(), wall() and setTimer().');
+  }
+
   validateReportingOptions(options);
 }
 
 function validateReportingOptions({ instance, heartbeat = true, logger }: LockerOptions): void {
-  if (instance !== undefined && (typeof instance !== 'string' || instance === '' || instance.length > 100))
+  if (instance !== undefined && (typeof instance !== 'string' || instance === '' || instance.length > 100)) {
     throw new LockOptionsError('instance', 'must be a string of 1 to 100 characters.');
+  }
+
   parseBoolean('heartbeat', heartbeat);
-  if (logger !== undefined && typeof (logger as LockLogger | null)?.warn !== 'function')
+
+  if (logger !== undefined && typeof (logger as LockLogger | null)?.warn !== 'function') {
     throw new LockOptionsError('logger', 'must be an object with a warn() method.');
+  }
 }
 
 /** Validates the options that are the defaults for all locks of a Locker. */
@@ -139,8 +152,12 @@ export function parseOperationTimeout(value: unknown): number | undefined {
 export function parseQuota(quota: unknown = {}): Quota {
   assertKnownOptions(quota, Object.keys(DEFAULT_QUOTA), 'quota');
   const provided = Object.entries(quota as Partial<Record<string, unknown>>).filter(([, limit]) => limit !== undefined);
-  for (const [name, limit] of provided)
-    if (typeof limit !== 'number' || !(limit >= 1))
+
+  for (const [name, limit] of provided) {
+    if (typeof limit !== 'number' || !(limit >= 1)) {
       throw new LockOptionsError(`quota.${name}`, 'must be a number of at least 1.');
+    }
+  }
+
   return { ...DEFAULT_QUOTA, ...(Object.fromEntries(provided) as Partial<Quota>) };
 }

@@ -226,11 +226,13 @@ export class Locker {
     try {
       const [options, work] =
         typeof optionsOrWork === 'function' ? [undefined, optionsOrWork] : [optionsOrWork, workAfterOptions];
+
       if (typeof work !== 'function' || (work === optionsOrWork && workAfterOptions !== undefined)) {
         throw new LockUsageError(
           'using() requires a callback as its last argument. Call using(key, callback) or using(key, options, callback).',
         );
       }
+
       warnAboutMissingValues(keys);
       return this.run(keys, prepare(options, this.#defaults), work as Work<Lease | LeaseSet, unknown>);
     } catch (error) {
@@ -352,10 +354,13 @@ export class Locker {
       typeof optionsOrWork === 'function'
         ? [undefined, optionsOrWork as LeaderWork]
         : [optionsOrWork, workAfterOptions];
-    if (typeof work !== 'function')
+
+    if (typeof work !== 'function') {
       throw new LockUsageError(
         'lead() requires a callback as its last argument. Call lead(key, callback) or lead(key, options, callback).',
       );
+    }
+
     warnAboutMissingValues(key);
     const settings = prepareLead(options, this.#defaults);
     const storeKey = toStoreKey(settings.namespace, key);
@@ -403,10 +408,13 @@ export class Locker {
       typeof optionsOrWork === 'function'
         ? [undefined, optionsOrWork as Work<Lease, T>]
         : [optionsOrWork, workAfterOptions];
-    if (typeof work !== 'function')
+
+    if (typeof work !== 'function') {
       throw new LockUsageError(
         'once() requires a callback as its last argument. Call once(key, callback) or once(key, options, callback).',
       );
+    }
+
     warnAboutMissingValues(key);
     const { settings, keepMs } = prepareOnce(options as OnceOptions | undefined, this.#defaults);
     const storeKey = toStoreKey(settings.namespace, key);

@@ -61,6 +61,7 @@ export function fencedTransaction<Tx, T>(
   options: FencedTransactionOptions,
   work: Work<Tx, T>,
 ): Promise<T>;
+
 export async function fencedTransaction<Tx, T>(
   client: AnyTransactionClient<Tx>,
   held: Lease | LeaseSet | Claim,
@@ -68,15 +69,19 @@ export async function fencedTransaction<Tx, T>(
 ): Promise<T> {
   const [options, work] = rest.length === 1 ? [{}, rest[0]] : rest;
   assertKnownOptions(options, ['table', 'tick']);
-  if (!isTransactionClient(client))
+
+  if (!isTransactionClient(client)) {
     throw new LockUsageError(
       'fencedTransaction() needs a client, such as prismaTransactions(prisma), as its first argument.',
     );
+  }
+
   const lease = toTransactionLease(held);
   lease.assertHeld();
   const isNested = clientScopes.listOpen().some((scope) => scope.client === client.client && encloses(scope, lease));
   // The client may still report a fenced transaction that has ended, or that belongs to another caller.
   const outer = clientScopes.find((scope) => scope.client === client.client);
+
   if (isNested || client.isInTransaction?.(outer?.tx)) {
     throw new LockUsageError(
       'A transaction is already open on this client. The lock would be released before the outer transaction commits, so the next ' +
@@ -84,7 +89,9 @@ export async function fencedTransaction<Tx, T>(
         WHO_JOINS,
     );
   }
+
   const attempt: { unit?: UnitOfWork; tx?: Tx; hasCommitted?: boolean } = {};
+
   const runWork = (tx: Tx, queries?: PendingWork): Promise<T> => {
     // The client may retry its callback.
     void attempt.unit?.settle(false);
@@ -97,6 +104,7 @@ export async function fencedTransaction<Tx, T>(
     });
     return clientScopes.run(client.client, tx, () => work(tx), attempt.unit);
   };
+
   try {
     return await ('query' in client
       ? runFenced(adaptClient(client), lease, options, runWork, () => (attempt.hasCommitted = true))

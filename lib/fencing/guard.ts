@@ -50,6 +50,7 @@ export async function guard(fence: Fence, execute: FenceExecutor, { tick, ...opt
   let isOutside = (probed === 'mysql' || probed === 'mariadb') && (await isOutsideMysqlTransaction(execute));
   await raiseFences(fences, statements, run);
   if (first && probed === 'postgres') isOutside = (await run(createPostgresProbe(statements.raise(first)))) === 0;
+
   if (isOutside) {
     const message =
       "guard() ran outside a transaction, so a stale lock holder can still write. Run `execute` on the transaction's client, not on the pool or the root client.";

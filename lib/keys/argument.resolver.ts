@@ -38,14 +38,17 @@ export function resolveArgument(
   // In ({ id }, id2), <id> probably means a part of the first argument.
   const isDestructured = parameters?.some(({ words }) => words?.includes(name));
   const found = exact ?? (renamed.length === 1 && !isDestructured ? renamed[0] : undefined);
+
   if (parameters === undefined || found === undefined) {
     throw createError(describeMismatch(placeholder, decorated, parameters));
   }
+
   if (found.rest && path.length === 0) {
     throw createError(
       `has ${text}, which is a rest parameter. Select one element, such as <${name}.0>, or use a key function.`,
     );
   }
+
   const position = parameters.indexOf(found);
   // A bundler can turn (id, id2) into (id2, id22).
   const conflict = exact && removeSuffix(name) !== name ? renamed[0] : undefined;
@@ -87,6 +90,7 @@ export function assertNoBracedParameters(
   for (const [text, content = ''] of literals.flatMap((literal) => [...literal.matchAll(BRACES)])) {
     const [name = ''] = content.split('.');
     const isParameter = getDeclaredParameters(decorated, name)?.some((parameter) => parameter.name === name) ?? false;
+
     if (isParameter || decorated.lockKeyPositions.has(name)) {
       throw createError(
         `has ${text}, which is literal text, not a placeholder. Write <${content}> to insert the parameter's value.`,

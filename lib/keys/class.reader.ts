@@ -46,6 +46,7 @@ function findMember(tokens: readonly Token[], name: string | symbol, isStatic: b
     if (member.name === name && member.isStatic === isStatic) found = member;
     index = member.next;
   }
+
   return found;
 }
 
@@ -64,16 +65,19 @@ function readMember(tokens: readonly Token[], from: number, end: number): Member
   const name = readMemberName(tokens, index);
   const afterName = key.closeIndex + 1;
   const next = tokens[afterName];
+
   if (next?.text === '(') {
     const body = tokens[next.closeIndex + 1];
     return body?.text === '{'
       ? { name, isStatic, parameters: readParameterList(tokens, afterName), next: body.closeIndex + 1 }
       : undefined;
   }
+
   if (next?.text !== '=') {
     const ended = next?.followsNewline === true || next?.text === ';' || afterName === end;
     return ended ? { ...nameless, next: afterName } : undefined;
   }
+
   const stop = findFieldEnd(tokens, afterName, end);
   return { name, isStatic, parameters: readParameters(tokens, afterName + 1, stop), next: stop };
 }
@@ -101,13 +105,16 @@ function findFieldEnd(tokens: readonly Token[], from: number, end: number): numb
     const previous = tokens[index - 1];
     if (token?.text === ';') return index + 1;
     const ended = previous?.endsOperand === true || previous?.text === '}';
+
     if (
       token?.followsNewline === true &&
       ended &&
       token.kind !== 'punctuator' &&
       !CONTINUATION_KEYWORDS.has(token.text)
-    )
+    ) {
       return index;
+    }
   }
+
   return end;
 }

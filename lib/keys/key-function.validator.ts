@@ -25,11 +25,16 @@ export function validateKeyFunctionResult(result: unknown, args: readonly unknow
       `A key function must return a string or an array of strings, but it returned ${typeof result}.`,
     );
   }
+
   const keys = (Array.isArray(result) ? result : [result]) as readonly unknown[];
-  if (keys.length === 0)
+
+  if (keys.length === 0) {
     throw new LockKeyError('The key function returned an empty array, so there is nothing to lock.');
+  }
+
   // The arguments are searched once for each word, however many keys and parts contain it.
   const words = new Set<string>();
+
   for (const key of keys) {
     // The core rejects keys that are not strings.
     if (typeof key !== 'string') continue;
@@ -38,6 +43,7 @@ export function validateKeyFunctionResult(result: unknown, args: readonly unknow
     if (object) throw createInvalidPartError(object[0]);
     for (const [, word = ''] of key.matchAll(MISSING_VALUE)) words.add(word);
   }
+
   for (const word of words) if (!appearsInArguments(word, args)) throw createInvalidPartError(word);
   return result as string | readonly string[];
 }
@@ -56,11 +62,13 @@ function appearsInArguments(word: string, args: readonly unknown[]): boolean {
   let stringCount = 0;
   for (const object of objects) {
     if (objects.size + stringCount > MAX_SEARCHED_VALUES) break;
+
     for (const value of Object.values(object) as unknown[]) {
       if (typeof value === 'string' && pattern.test(value)) return true;
       if (typeof value === 'string') stringCount++;
       else if (typeof value === 'object' && value !== null && !ArrayBuffer.isView(value)) objects.add(value);
     }
   }
+
   return false;
 }

@@ -19,13 +19,16 @@ export function readParameters(tokens: readonly Token[], from = 0, to = tokens.l
     const text = token?.text;
     if (text === '=>' && index > from) return [readParameter(tokens, index - 1)];
     if (token === undefined) return undefined;
+
     if (text === '(') {
       const after = tokens[token.closeIndex + 1]?.text;
       return after === '=>' || after === '{' ? readParameterList(tokens, index) : undefined;
     }
+
     if (text === '[') index = token.closeIndex;
     else if (token.kind === 'punctuator' && text !== '*') return undefined;
   }
+
   return undefined;
 }
 
@@ -33,10 +36,12 @@ export function readParameters(tokens: readonly Token[], from = 0, to = tokens.l
 export function readParameterList(tokens: readonly Token[], openIndex: number): Parameter[] {
   const end = tokens[openIndex]?.closeIndex ?? openIndex;
   const parameters: Parameter[] = [];
+
   for (let index = openIndex + 1; index < end; index++) {
     parameters.push(readParameter(tokens, index));
     while (index < end && tokens[index]?.text !== ',') index = (tokens[index]?.closeIndex ?? index) + 1;
   }
+
   return parameters;
 }
 

@@ -20,6 +20,7 @@ const ADVICE = {
 export function readPart(args: readonly unknown[], argument: ResolvedPlaceholder, method: string): string {
   const createUsageError = (problem: string, cause?: unknown) =>
     new LockUsageError(`Key part ${argument.text} of ${method} ${problem}`, { cause });
+
   try {
     const start = argument.rest ? args.slice(argument.position) : args[argument.position];
     return toKeyPart(readPath(start, argument, createUsageError), argument.text, ADVICE, createUsageError);
@@ -45,8 +46,10 @@ function readPath(start: unknown, { text, path }: ResolvedPlaceholder, createUsa
           )
         : new LockKeyError(`Key part ${text} has no value, because the property \`${segment}\` is missing.`);
     }
+
     value = (value as Record<string, unknown>)[segment];
   }
+
   return value;
 }
 
@@ -58,5 +61,6 @@ function hasClassGetter(value: unknown, name: string): boolean {
     if (descriptor) return Object.hasOwn(descriptor, 'get');
     prototype = Object.getPrototypeOf(prototype) as object | null;
   }
+
   return false;
 }

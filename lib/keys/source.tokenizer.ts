@@ -63,11 +63,13 @@ function readTokens(source: string): Token[] | undefined {
     const kind = isWord ? 'word' : type === tokTypes.string ? 'string' : 'punctuator';
     let endsOperand = kind === 'string' || type === tokTypes.regexp || type === tokTypes.incDec;
     if (isWord) endsOperand = isProperty(tokens, tokens.length) || !KEYWORDS_BEFORE_EXPRESSION.has(text);
+
     if (opening) {
       // Assume that `/` after `}` starts a regular expression. Real code does not divide an object or a function.
       endsOperand = text !== '}' && !(text === ')' && followsControlKeyword(tokens, opening.closeIndex));
       opening.closeIndex = tokens.length;
     }
+
     const followsNewline = NEWLINE.test(source.slice(previousEnd, start));
     const token: Token = { kind, text, endsOperand, followsNewline, closeIndex: tokens.length };
     tokens.push(token);
@@ -75,6 +77,7 @@ function readTokens(source: string): Token[] | undefined {
     lexer.exprAllowed = !endsOperand;
     previousEnd = end;
   }
+
   return unclosed.length === 0 ? tokens : undefined;
 }
 
@@ -85,9 +88,11 @@ function readTokens(source: string): Token[] | undefined {
 function createLexer(source: string): Lexer {
   const lexer = tokenizer(source, { ecmaVersion: 'latest' }) as Lexer;
   const { updateContext } = lexer;
+
   lexer.updateContext = (previous) => {
     if (TEMPLATE_BOUNDARIES.has(lexer.type)) updateContext.call(lexer, previous);
   };
+
   return lexer;
 }
 

@@ -17,11 +17,13 @@ export function checkSpelling(
   { text, position, path }: ResolvedPlaceholder,
   decorated: DecoratedMethod,
 ): string | undefined {
-  if (path.length === 0 && typeof args[position] === 'string' && decorated.parameterTypes?.[position] === Number)
+  if (path.length === 0 && typeof args[position] === 'string' && decorated.parameterTypes?.[position] === Number) {
     return describeSpelling(
       getMethodName(decorated),
       `${text} is declared as a number, but received a string`,
       'Convert it first, for example with ParseIntPipe.',
     );
+  }
+
   return checkUuidCase(part, text, () => getMethodName(decorated));
 }

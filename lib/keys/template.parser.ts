@@ -22,34 +22,48 @@ const FORBIDDEN_PROPERTIES = new Set(['__proto__', 'constructor', 'prototype']);
  */
 export function parseTemplate(template: string, createError: (problem: string) => LockKeyError): Template {
   if (template === '') throw createError('is empty. Name the resource to lock, for example `order:<id>`.');
-  if (INVALID_KEY_CHARACTER.test(template))
+
+  if (INVALID_KEY_CHARACTER.test(template)) {
     throw createError('contains a control character or an unpaired surrogate. Remove it.');
+  }
+
   if (template.includes('${')) {
     throw createError(
       "has `${`, which is not interpolated in a quoted string. Write <name> to insert a parameter's value.",
     );
   }
+
   // The capture group puts literals at even indexes and placeholder contents at odd indexes.
   const pieces = template.split(/<([^<>]*)>/);
   const literals = pieces.filter((_, index) => index % 2 === 0);
   const placeholders = pieces.filter((_, index) => index % 2 === 1).map((text) => parsePlaceholder(text, createError));
-  if (literals.some((literal) => literal.includes('<')))
+
+  if (literals.some((literal) => literal.includes('<'))) {
     throw createError('has a `<` without a matching `>`. Write placeholders as <name>.');
+  }
+
   // With a forgotten `<`, the key would be constant and all calls would share one lock.
-  if (literals.some((literal) => literal.includes('>')))
+  if (literals.some((literal) => literal.includes('>'))) {
     throw createError('has a `>` without a matching `<`. Write placeholders as <name>.');
+  }
+
   return { literals, placeholders };
 }
 
 function parsePlaceholder(content: string, createError: (problem: string) => LockKeyError): Placeholder {
   const text = `<${content}>`;
   const [name = '', ...path] = content.split('.');
+
   if (![name, ...path].every((segment) => SEGMENT.test(segment))) {
     throw createError(`has the malformed placeholder ${text}. Write <name>, <name.path.to> or <0.path>.`);
   }
+
   const forbidden = path.find((segment) => FORBIDDEN_PROPERTIES.has(segment));
-  if (forbidden !== undefined)
+
+  if (forbidden !== undefined) {
     throw createError(`reads \`${forbidden}\` in ${text}, which is not allowed. Use a data property instead.`);
+  }
+
   return { text, name, path };
 }
 

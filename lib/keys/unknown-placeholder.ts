@@ -21,6 +21,7 @@ export function describeUnknownPlaceholder(placeholder: Placeholder, signature: 
   if (name === 'this') return describeThisPlaceholder(placeholder);
   const { parameters, lockKeyNames, mayBeWrapped } = signature;
   const workaround = `Mark the parameter with @LockKey('${name}'), or use its position, such as ${formatPlaceholder('0', path)}.`;
+
   if (parameters === undefined) {
     return `has ${text}, but the parameter names cannot be read from the source code. ${workaround}`;
   }

@@ -26,14 +26,17 @@ export function attach(
   onDetach: () => void,
 ): LockInstrumentation {
   const removers = new Map<Locker, () => void>();
+
   const detach = (locker: Locker): void => {
     removers.get(locker)?.();
     if (removers.delete(locker) && removers.size === 0) onDetach();
   };
+
   for (const locker of lockers) {
     if (locker.isClosed) continue;
     removers.set(locker, getProbe(locker).context.telemetry.addObserver({ onCall, onClose: () => detach(locker) }));
   }
+
   if (removers.size === 0) onDetach();
   return {
     close() {

@@ -41,11 +41,13 @@ export class BackendStatus {
   /** Updates the values if they are old. Never rejects, and waits for the backend for a limited time only. */
   async refresh(): Promise<void> {
     const now = this.#probe.context.clock.mono();
+
     if (!this.#refreshing && !this.locker.isClosed && now - this.#startedAt >= REFRESH_INTERVAL_MS) {
       this.#startedAt = now;
       const reading = this.#read().finally(() => (this.#refreshing = undefined));
       this.#refreshing = withTimeout(reading, MAX_WAIT_MS);
     }
+
     await this.#refreshing;
   }
 
@@ -71,6 +73,7 @@ export class BackendStatus {
   async #readOverdueMs(key: string, label: string): Promise<number | undefined> {
     const { context } = this.#probe;
     if (this.locker.isClosed) return undefined;
+
     try {
       return toJobStatus(await new JobRecordRepository(context, key).read()).overdueMs;
     } catch (error) {

@@ -42,6 +42,7 @@ export function createInstrumentationModule(module: Type, instrument: Instrument
     setModuleDistance(modules, module, FARTHEST);
     return new ApplicationInstrumentation(application, discovery, instrument);
   };
+
   const inject = [ApplicationLocks, DiscoveryService, ModulesContainer];
   return {
     module,
@@ -53,12 +54,15 @@ export function createInstrumentationModule(module: Type, instrument: Instrument
 function* findDeclaredLabels(discovery: DiscoveryService, lockers: readonly Locker[]): Generator<LockLabels> {
   for (const { instance } of discoverInstances(discovery)) {
     const prototype: unknown = Object.getPrototypeOf(instance);
+
     for (const { rule } of getLockedMethods(prototype)) {
       // LockModule reports an unknown backend name.
       const locker = lockers.find(({ name }) => name === rule.backendName);
       if (locker) yield toLockLabels(locker.name, { label: rule.label, role: rule.job && 'job' });
     }
-    for (const { backendName, options } of getLeaderDefinitions(prototype))
+
+    for (const { backendName, options } of getLeaderDefinitions(prototype)) {
       yield toLockLabels(backendName, { label: options.label ?? '', role: 'leader' });
+    }
   }
 }

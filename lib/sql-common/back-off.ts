@@ -16,8 +16,10 @@ export function backOff(
   kind: 'conflict' | 'connection' = 'conflict',
   maxMs = Infinity,
 ): Promise<void> {
-  if (kind === 'conflict' && failedAttempts <= IMMEDIATE_RETRIES)
+  if (kind === 'conflict' && failedAttempts <= IMMEDIATE_RETRIES) {
     return new Promise((resolve) => setImmediate(resolve));
+  }
+
   const delayMs =
     kind === 'connection'
       ? exponentialDelay(failedAttempts - 1, FIRST_RECONNECT_DELAY_MS, MAX_RECONNECT_DELAY_MS)

@@ -83,6 +83,7 @@ export function diagnose(error: unknown, rules: DiagnosisRules): Diagnosis {
       ? pattern.split(' ').some((prefix) => codes.some((value) => value.startsWith(prefix)))
       : pattern.test(String(text));
   const rule = [...rules, ...COMMON_RULES].find(([pattern]) => matches(pattern));
+
   if (rule === undefined) {
     return {
       kind: 'permanent',
@@ -90,6 +91,7 @@ export function diagnose(error: unknown, rules: DiagnosisRules): Diagnosis {
       message: `The database operation failed with ${String(codes[0])}. See the error's \`cause\` for details.`,
     };
   }
+
   const [, kind, outcome, message] = rule;
   return { kind, outcome, message: typeof message === 'string' ? message : message(text) };
 }

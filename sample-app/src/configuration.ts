@@ -45,19 +45,23 @@ function loadStorage() {
   if (NODE_ENV === 'production' && !DATABASE_URL) throw new Error('DATABASE_URL must be set in production.');
 
   const database = DATABASE_URL ?? 'sqlite:shop.db';
+
   if (
     !/^(sqlite:(?!:memory:)[^?]+$|(postgres|postgresql|mysql|mariadb):\/\/.)/.test(database) ||
     !URL.canParse(database)
-  )
+  ) {
     throw new Error('DATABASE_URL must be sqlite:<file>, postgres://…, mysql://… or mariadb://….');
+  }
 
   // Instances that share a database must share their locks, so the default follows the database.
   const file = getSqliteFile(database);
   const locks = LOCK_URL ?? (file ? `${database}-locks` : database);
   if (!/^[a-z+-]+:/.test(locks)) throw new Error('LOCK_URL must be a URL, such as redis://localhost:6379.');
+
   // While a transaction writes to a file, no lease in that file can be renewed.
-  if (file && file === getSqliteFile(locks))
+  if (file && file === getSqliteFile(locks)) {
     throw new Error('LOCK_URL and DATABASE_URL must be different SQLite files.');
+  }
 
   return { DATABASE_URL: database, LOCK_URL: withCreateTable(locks), LOCK_NAMESPACE };
 }

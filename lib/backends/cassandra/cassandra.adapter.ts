@@ -80,6 +80,7 @@ export class CassandraAdapter implements CompareAndSwapAdapter {
 
   async prepare(): Promise<void> {
     const { statements, createTable } = this.#settings;
+
     try {
       await this.#connection.connect(this.#timeoutMs);
       await this.#checkTable().catch(async (error: unknown) => {
@@ -94,6 +95,7 @@ export class CassandraAdapter implements CompareAndSwapAdapter {
 
   async read(id: string): Promise<ReadResult> {
     const { read, table } = this.#settings.statements;
+
     try {
       const row = await this.#execute(read, [id], this.#readOptions);
       return { record: toRecord(row), now: row.now.getTime() };
@@ -104,6 +106,7 @@ export class CassandraAdapter implements CompareAndSwapAdapter {
 
   async swap({ id, expectedVersion, version, text, ttlMs }: SwapRequest): Promise<SwapResult> {
     const { swap, table } = this.#settings.statements;
+
     try {
       const parameters = [toTtlSeconds(ttlMs), version, text, id, expectedVersion ?? null];
       const row = await this.#execute(swap, parameters, this.#swapOptions);

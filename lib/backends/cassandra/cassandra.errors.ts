@@ -37,13 +37,17 @@ export function toBackendError(cause: unknown, table: string): LockBackendError 
     const message = `No Cassandra node is reachable${reasons}. Check the hosts, the port and the TLS settings.`;
     return new LockBackendError(message, { ...rejected, transient: true, cause });
   }
-  if (error.name === 'ArgumentError')
+
+  if (error.name === 'ArgumentError') {
     return new LockBackendError(`The Cassandra client has an invalid option: ${error.message}`, { ...rejected, cause });
+  }
+
   if (error.code === INVALID || error.code === SYNTAX_ERROR) {
     const missing = describeMissingSchema(error, table);
     const message = missing ?? `Cassandra rejected a statement on ${table}. Compare the table with lockTableCql().`;
     return new LockBackendError(message, { ...rejected, unprepared: missing !== undefined, cause });
   }
+
   // Even "unavailable" can be reported in the last phase of a lightweight transaction, after the write was accepted.
   const message =
     error.code === UNAVAILABLE
@@ -57,8 +61,11 @@ function describeDenial(
   table: string,
 ): ConstructorParameters<typeof LockBackendError> {
   const context = { backend: 'cassandra', outcome: 'not-applied' } as const;
-  if (/Unable to perform auth/.test(message))
+
+  if (/Unable to perform auth/.test(message)) {
     return ['Cassandra cannot read its roles. Check that the nodes are up.', { ...context, transient: true }];
+  }
+
   if (code !== UNAUTHORIZED) return ['Cassandra rejected the login. Check the user name and the password.', context];
   return [
     `The Cassandra role lacks a permission for ${table}. ` +
@@ -69,10 +76,14 @@ function describeDenial(
 
 /** Recognises the messages of Cassandra 4.0 and later, which have no code of their own. */
 function describeMissingSchema({ message = '' }: DriverError, table: string): string | undefined {
-  if (/^keyspace \S+ does(n't| not) exist/i.test(message))
+  if (/^keyspace \S+ does(n't| not) exist/i.test(message)) {
     return `The keyspace of the lock table ${table} does not exist. Create it with CREATE KEYSPACE.`;
-  if (/^(table \S+ does not exist|unconfigured table)/i.test(message))
+  }
+
+  if (/^(table \S+ does not exist|unconfigured table)/i.test(message)) {
     return `The lock table ${table} does not exist. Set \`createTable: true\`, or create it with the CQL from lockTableCql().`;
+  }
+
   return undefined;
 }
 

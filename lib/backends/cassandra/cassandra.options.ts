@@ -83,12 +83,18 @@ export function openCassandra(options: CassandraLockOptions, driver: Driver): Lo
 export function createCassandraAdapter(given: CassandraLockOptions, driver: Driver): CassandraAdapter {
   checkDriverVersion('cassandra-driver', { minimum: '4.7.2' }, 'cassandra');
   assertKnownOptions(given, OPTIONS);
-  if ((given.url === undefined) === (given.client === undefined))
+
+  if ((given.url === undefined) === (given.client === undefined)) {
     throw new LockOptionsError('url', 'or `client` is required. Set exactly one of them.');
+  }
+
   const [connection, options] = given.client === undefined ? fromUrl(given, driver) : fromClient(given.client, given);
   const { keyspace, table, createTable = false, serialConsistency = 'SERIAL' } = options;
-  if (keyspace === undefined)
+
+  if (keyspace === undefined) {
     throw new LockOptionsError('keyspace', "is required. Set it here, in the URL's path, or on the client.");
+  }
+
   parseBoolean('createTable', createTable);
   const isLocal = parseChoice('serialConsistency', serialConsistency, ['SERIAL', 'LOCAL_SERIAL']) === 'LOCAL_SERIAL';
   const statements = buildStatements(keyspace, table);
@@ -100,14 +106,18 @@ function fromUrl(given: CassandraLockOptions, driver: Driver): Source {
   const overrides = Object.entries(given).filter(([, value]) => value !== undefined);
   const options: CassandraLockOptions = { ...target.options, ...Object.fromEntries(overrides) };
   const { localDataCenter, serialConsistency } = options;
-  if (localDataCenter !== undefined && (typeof localDataCenter !== 'string' || localDataCenter === ''))
+
+  if (localDataCenter !== undefined && (typeof localDataCenter !== 'string' || localDataCenter === '')) {
     throw new LockOptionsError('localDataCenter', 'must be the name of a data centre.');
+  }
+
   if (localDataCenter === undefined && serialConsistency === 'LOCAL_SERIAL') {
     throw new LockOptionsError(
       'localDataCenter',
       'is required for LOCAL_SERIAL, because each data centre could grant the same lock. Use the same one in all processes.',
     );
   }
+
   return [new OwnClient(driver, { ...target, localDataCenter, tls: parseTls(options.tls) }), options];
 }
 
@@ -119,8 +129,11 @@ function parseTls(tls: unknown = false): ConnectionOptions | undefined {
 
 function fromClient(client: Client, given: CassandraLockOptions): Source {
   const { connect, execute, keyspace } = Object(client) as { connect?: unknown; execute?: unknown; keyspace?: string };
-  if (typeof connect !== 'function' || typeof execute !== 'function')
+
+  if (typeof connect !== 'function' || typeof execute !== 'function') {
     throw new LockOptionsError('client', 'must be a Client of cassandra-driver.');
+  }
+
   const misplaced = URL_ONLY_OPTIONS.find((name) => given[name] !== undefined);
   if (misplaced) throw new LockOptionsError(misplaced, 'only applies to `url`. Configure it on your client instead.');
   return [borrowClient(client), { ...given, keyspace: given.keyspace ?? keyspace }];

@@ -59,10 +59,13 @@ export class AdapterClient {
   /** @param onAppliedLate is called if the adapter confirms the swap after this call has timed out */
   async swap(request: SwapRequest, onAppliedLate?: () => void): Promise<SwapResult> {
     if (!this.#isReady) await this.waitUntilReady();
+
     const onLateReply = (reply: SwapResult | undefined): void => {
       if (reply?.outcome === 'applied') onAppliedLate?.();
     };
+
     const result = await this.#request<SwapResult | undefined>('swap', () => this.adapter.swap(request), onLateReply);
+
     if (result?.outcome === 'applied') {
       if (result.writtenAt !== undefined) this.#checkTime('writtenAt', result.writtenAt);
     } else if (result?.outcome === 'conflict') {
@@ -70,6 +73,7 @@ export class AdapterClient {
     } else if (result?.outcome !== 'unknown') {
       throw this.#invalidReply("`outcome` must be 'applied', 'conflict' or 'unknown'");
     }
+
     return result;
   }
 
@@ -108,12 +112,16 @@ export class AdapterClient {
           const message = `The lock backend did not respond to a ${method} request within ${String(timeoutMs)} ms. Check that the backend is reachable. If it is only slow, increase \`operationTimeout\`.`;
           reject(new LockBackendError(message, { backend: this.name, outcome: 'unknown', transient: true }));
         };
+
         timer = this.#timers.at(sentAt + timeoutMs, fail, { afterIo: true });
         Promise.resolve(send()).then((value) => (hasTimedOut ? onLateReply?.(value) : resolve(value)), reject);
       });
+
       // An unknown outcome usually means that the driver's own timeout has passed without a reply.
-      if (method !== 'peek' && (reply as SwapResult | undefined)?.outcome !== 'unknown')
+      if (method !== 'peek' && (reply as SwapResult | undefined)?.outcome !== 'unknown') {
         this.roundTripMs = systemClock.mono() - sentAt;
+      }
+
       return reply;
     } finally {
       timer?.cancel();
@@ -131,8 +139,10 @@ export class AdapterClient {
   }
 
   #checkRecord(record: StoredRecord | null): void {
-    if (typeof record?.version !== 'string' || typeof record.text !== 'string')
+    if (typeof record?.version !== 'string' || typeof record.text !== 'string') {
       throw this.#invalidReply('a record must be undefined, or have the strings `version` and `text`');
+    }
+
     this.#checkTime('writtenAt', record.writtenAt);
   }
 

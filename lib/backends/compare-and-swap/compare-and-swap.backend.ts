@@ -125,6 +125,7 @@ class CompareAndSwapBackend implements LockBackend {
 
   #createWatch(key: string): Watch | undefined {
     if (!this.#adapter.watch) return undefined;
+
     return async (onChange, signal) => {
       try {
         await this.#adapter.watch?.(`lock:${key}`, onChange, signal);

@@ -48,6 +48,7 @@ export class CompareAndSwapMarks implements MarkStore {
       const message = `of a mark must be printable ASCII of at most ${String(this.maxLength)} characters, got ${String(text.length)} characters.`;
       throw new LockOptionsError('text', message, { key });
     }
+
     return this.getSession().updateMark(key, (snapshot) => planReplace(snapshot, expected, text, keepMs));
   }
 }

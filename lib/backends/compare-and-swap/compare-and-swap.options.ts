@@ -37,10 +37,15 @@ export function resolveSettings(
   options: CompareAndSwapOptions,
 ): CompareAndSwapSettings {
   const { name, read, swap, maxTextLength = MAX_TEXT_LENGTH } = Object(adapter) as Record<string, unknown>;
-  if (typeof name !== 'string' || name === '' || typeof read !== 'function' || typeof swap !== 'function')
+
+  if (typeof name !== 'string' || name === '' || typeof read !== 'function' || typeof swap !== 'function') {
     throw new LockOptionsError('adapter', 'must be an object with a `name` and the methods read() and swap().');
-  if (typeof maxTextLength !== 'number' || !(maxTextLength >= MIN_TEXT_LENGTH))
+  }
+
+  if (typeof maxTextLength !== 'number' || !(maxTextLength >= MIN_TEXT_LENGTH)) {
     throw new LockOptionsError('adapter.maxTextLength', `must be a number of at least ${String(MIN_TEXT_LENGTH)}.`);
+  }
+
   assertKnownOptions(options, ['idleTtl', 'maxPollInterval']);
   const { idleTtl = '1d', maxPollInterval } = options;
   return {

@@ -99,6 +99,7 @@ export function parseLockRecord(text: string, writtenAt: number, isEstimated = f
     check(typeof expiry === 'string' && /^\+\d{1,15}$/.test(expiry));
     return { at: Math.ceil(writtenAt) + Number(expiry), isEstimated, isFromLastWrite: true };
   };
+
   const record: LockRecord = {
     lastToken: token,
     holders: toList(holders).map((entry) => {

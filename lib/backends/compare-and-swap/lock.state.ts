@@ -106,9 +106,12 @@ export class LockState {
     if (holders.some((holder) => this.#isRenewalDue(holder, attempt.leaseMs))) this.#rival = 'renewal';
     const index = waiters.findIndex(({ owner }) => owner === attempt.owner);
     const ahead = index < 0 ? waiters : waiters.slice(0, index);
+
     // The waiters ahead count as holders, so that a request never takes what an earlier one is waiting for.
-    if (holders.length + ahead.length < this.capacity && canCoexist(attempt, [...holders, ...ahead]))
+    if (holders.length + ahead.length < this.capacity && canCoexist(attempt, [...holders, ...ahead])) {
       return this.#grant(attempt);
+    }
+
     const position = ahead.length;
     // A crowd that joins the queue must not take every write, so a newcomer never follows another waiter closely.
     this.#joinsCrowd = index < 0 && waiters.length >= this.crowdSize;
@@ -122,10 +125,12 @@ export class LockState {
 
   renew(grant: Grant, leaseMs: number, onLateWrite: LateWriteListener): boolean {
     const holder = this.#findHolder(grant);
+
     if (holder) {
       this.#expireAfterWrite(holder, leaseMs);
       this.lateWriteListeners.push(onLateWrite);
     }
+
     this.#servesHolder = true;
     return holder !== undefined;
   }
@@ -138,19 +143,25 @@ export class LockState {
     const { record } = this;
     const holder = this.#findHolder(grant);
     this.#servesHolder = true;
+
     if (!holder) {
       if (record.released.includes(shorten(grant.owner))) return true;
       return record.released.length < MAX_RELEASED ? false : undefined;
     }
-    if (record.lastToken === holder.firstToken + holder.tokenCount - 1)
+
+    if (record.lastToken === holder.firstToken + holder.tokenCount - 1) {
       record.lastToken = holder.firstToken + Math.min(usedTokens, holder.tokenCount) - 1;
+    }
+
     record.released = [...record.released, shorten(grant.owner)].slice(-MAX_RELEASED);
+
     if (keepMs > 0) {
       holder.owner = null;
       this.#expireAfterWrite(holder, keepMs);
     } else {
       record.holders = record.holders.filter((other) => other !== holder);
     }
+
     this.isChanged = true;
     return true;
   }
@@ -220,6 +231,7 @@ export class LockState {
   #keepInQueue({ owner, mode, permits }: Attempt, existing: Waiter | undefined, position: number): void {
     const usualTtlMs = Math.min(MIN_WAITER_TTL_MS + position * WAITER_TTL_PER_POSITION_MS, MAX_WAITER_TTL_MS);
     const ttlMs = Math.max(usualTtlMs, this.minWaiterTtlMs);
+
     if (existing) {
       // A crashed holder stays due for renewal for longer than an entry lasts.
       if (existing.expiry.at - this.now < ttlMs / 3) this.#rival = undefined;

@@ -74,6 +74,7 @@ export class LockUpdater {
     return new Promise((resolve, reject) => {
       const operation: PendingOperation = { run, isPoll, resolve: (result) => resolve(result as Updated<T>), reject };
       const existing = this.#backlogs.get(key);
+
       if (existing) {
         existing.operations.push(operation);
         if (existing.sentBatches === 0) return;
@@ -93,6 +94,7 @@ export class LockUpdater {
     backlog.stallTimer?.cancel();
     backlog.stallTimer = undefined;
     const batchNumber = ++backlog.sentBatches;
+
     try {
       const planner: Planner<unknown[]> = (snapshot, contention) => this.#plan(snapshot, contention, batch);
       const hasOnlyPolls = batch.every(({ isPoll }) => isPoll);
@@ -101,6 +103,7 @@ export class LockUpdater {
     } catch (error) {
       for (const operation of batch) operation.reject(error);
     }
+
     // If this batch stalled and was overtaken, the latest batch takes care of the backlog.
     if (batchNumber !== backlog.sentBatches) return;
     if (backlog.operations.length > 0) void this.#sendBatch(key, backlog);
@@ -112,12 +115,14 @@ export class LockUpdater {
     const record: LockRecord = stored
       ? parseLockRecord(stored.text, stored.writtenAt, stored.isEstimated)
       : { lastToken: 0, holders: [], waiters: [], released: [] };
+
     if (getEntries(record).some(({ expiry }) => expiry.at <= now)) {
       // An estimate of the clock must never end a lease.
       if (!isRead) return undefined;
       record.holders = record.holders.filter(({ expiry }) => expiry.at > now);
       record.waiters = record.waiters.filter(({ expiry }) => expiry.at > now);
     }
+
     const minWaiterTtlMs = Math.min(
       SLOW_WAITER_TTL.roundTrips * this.store.roundTripMs,
       SLOW_WAITER_TTL.maxTimeouts * this.settings.operationTimeoutMs,

@@ -59,6 +59,7 @@ export class Session {
       turns: Math.min(request.turns, MAX_TURNS),
       joinsQueue: request.mayWait && !signal.aborted,
     };
+
     if (!attempt.joinsQueue) {
       // A key that others keep changing counts as busy, unless an earlier swap of this request has been applied.
       return this.updateLock(key, (state, { isOverdue }) =>
@@ -71,19 +72,24 @@ export class Session {
     const pacers = this.#pacers.get(key) ?? new Set();
     this.#pacers.set(key, pacers.add(pacer));
     signal.addEventListener('abort', stop);
+
     try {
       let result = await this.#attemptUntilAnswered(request, attempt, pacer);
       if ('busy' in result.value) request.onQueued?.();
+
       while ('busy' in result.value) {
         const isWoken = await pacer.delay(result.value);
+
         if (pacer.isStopped) {
           await this.updateLock(key, (state, { lostRaces }) => state.abandon(attempt.owner, lostRaces));
           this.wakeWaiters(key);
           break;
         }
+
         // A hint may not show the change that woke the waiter.
         result = await this.#attemptUntilAnswered(request, attempt, pacer, !isWoken);
       }
+
       return result;
     } finally {
       signal.removeEventListener('abort', stop);
@@ -108,6 +114,7 @@ export class Session {
       // The core times out the whole `close`. An entry that remains in a queue expires on its own.
       await sleep(TIMEOUT_SHARES.close * this.client.timeoutMs, { signal: done.signal, keepAlive: true });
     }
+
     this.client.close();
   }
 
@@ -132,6 +139,7 @@ export class Session {
       if (lostRaces > ('busy' in result ? 0 : 1)) request.onContended?.();
       return result;
     };
+
     try {
       return await new Promise((resolve, reject) => {
         const send = (mayPeek = false): void =>

@@ -58,15 +58,18 @@ export class WaitPacer {
     const maxPollMs = this.maxPollMs ?? getDefaultLimitMs(stillMs);
     const backOffMs = Math.min(Math.max(MIN_POLL_MS, stillMs / 4) * (position + 1), maxPollMs);
     const pollMs = jittered(this.#isWatching ? WATCHED_POLL_MS : backOffMs);
+
     if (!this.#isWoken) {
       await new Promise<void>((resolve) => {
         const timer = systemClock.setTimer(resolve, Math.min(pollMs, remainingMs + 1), true);
+
         this.#endDelay = () => {
           timer.cancel();
           resolve();
         };
       });
     }
+
     const restMs = now + Math.min(position * DELAY_PER_POSITION_MS, maxPollMs) - systemClock.mono();
     if (restMs >= 1 && !this.isStopped) await sleep(restMs, { keepAlive: true });
     const wasWoken = this.#isWoken;
@@ -94,6 +97,7 @@ export class WaitPacer {
       this.#isWatching = !hasEnded;
       this.wake();
     };
+
     void this.watch(onChange, this.#watchController.signal).then(() => {
       hasEnded = true;
       onChange();

@@ -12,6 +12,7 @@ const ADVICE =
 /** Refuses the memory backend in production, and warns in other environments that probably have several processes. */
 export function checkEnvironment(): void {
   const environment = process.env['NODE_ENV'] ?? '';
+
   if (environment === 'production') {
     throw new LockOptionsError('backend', `is the memory backend, which does not lock across processes. ${ADVICE}`);
   }

@@ -48,8 +48,11 @@ export function memory(options: MemoryOptions = {}): LockBackend {
   assertKnownOptions(options, ['singleProcess', 'clock']);
   const { singleProcess = false, clock } = options;
   if (typeof singleProcess !== 'boolean') throw new LockOptionsError('singleProcess', 'must be true or false.');
-  if (clock !== undefined && typeof (clock as Clock | null)?.mono !== 'function')
+
+  if (clock !== undefined && typeof (clock as Clock | null)?.mono !== 'function') {
     throw new LockOptionsError('clock', 'must be a Clock: an object with mono(), wall() and setTimer().');
+  }
+
   if (!singleProcess) checkEnvironment();
 
   const backend = new MemoryBackend(clock);
@@ -132,6 +135,7 @@ export class MemoryBackend implements LockBackend {
     if (signal.aborted || !entry || this.#getWaitMs(key, entry, wish, now) === undefined) return Promise.resolve();
     return new Promise((resolve) => {
       const waiters = this.#waiters.get(key) ?? new Set();
+
       const wake = () => {
         signal.removeEventListener('abort', wake);
         waiters.delete(waiter);
@@ -140,6 +144,7 @@ export class MemoryBackend implements LockBackend {
         else if (signal.aborted && waiter.isExclusive) this.#wakeWaiters(key);
         resolve();
       };
+
       const waiter: KeyWaiter = { wake, isExclusive: wish.mode === 'exclusive' };
       this.#waiters.set(key, waiters.add(waiter));
       signal.addEventListener('abort', wake);

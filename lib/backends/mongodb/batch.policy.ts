@@ -114,10 +114,12 @@ class OverloadBudget {
 
   tryTake(): boolean {
     const now = systemClock.mono();
+
     if (now >= this.#resetsAt) {
       this.#taken = 0;
       this.#resetsAt = now + OVERLOAD.withinMs;
     }
+
     return ++this.#taken <= OVERLOAD.records;
   }
 }

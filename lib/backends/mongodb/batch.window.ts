@@ -38,6 +38,7 @@ export class BatchWindow {
 
     const sentAt = systemClock.mono();
     const timer = setTimeout(() => this.#noteOverdue(batch), this.#maxWaitMs);
+
     try {
       const result = await send();
       this.#noteReply(sentAt);
@@ -69,6 +70,7 @@ export class BatchWindow {
         this.#inFlight.add(batch);
         resolve();
       };
+
       const timer = setTimeout(enter, this.#maxWaitMs);
       this.#waiting.add(enter);
     });

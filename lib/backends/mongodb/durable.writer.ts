@@ -58,6 +58,7 @@ export class DurableWriter {
         if (actual === expected) return reply;
         expected = actual;
       }
+
       throw new Error('A different server process answered each attempt.');
     } catch (error) {
       if (!hasWritten) throw error;

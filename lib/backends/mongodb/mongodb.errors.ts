@@ -56,15 +56,19 @@ export function toBackendError(error: unknown, collection: string): LockBackendE
   const context = { backend: BACKEND_NAME, cause };
   // A write concern fails after the primary has applied the write.
   const outcome = cause.name === 'MongoWriteConcernError' ? 'unknown' : 'not-applied';
+
   if (rejectsWrites(cause)) {
     const message = 'MongoDB currently rejects writes. Check its free disk space and its storage quota.';
     return new LockBackendError(message, { ...context, outcome, transient: true });
   }
+
   const isRetryable = RETRYABLE_LABELS.some((label) => (Object(error) as DriverError).hasErrorLabel?.(label));
+
   if (typeof cause.code === 'number' && !TRANSIENT_CODES.has(cause.code) && !isRetryable) {
     const message = `MongoDB rejected an operation on the collection '${collection}' with the error code ${String(cause.code)}. See the error's \`cause\`.`;
     return new LockBackendError(message, { ...context, outcome });
   }
+
   const message =
     'MongoDB did not confirm the operation. Check that the server is reachable. A replica set needs a primary and a majority of its members.';
   return new LockBackendError(message, { ...context, outcome: 'unknown', transient: true });
@@ -86,16 +90,26 @@ function rejectsWrites({ message, code }: Error & DriverError): boolean {
 }
 
 function describeSetupProblem({ name, message, code }: Error & DriverError, collection: string): string | undefined {
-  if (code === AUTHENTICATION_FAILED || (code === ATLAS_ERROR && /bad auth|authentication failed/i.test(message)))
+  if (code === AUTHENTICATION_FAILED || (code === ATLAS_ERROR && /bad auth|authentication failed/i.test(message))) {
     return 'MongoDB rejected the credentials. Check the user name, the password and `authSource`.';
-  if (code === UNAUTHORIZED || (code === ATLAS_ERROR && message.includes('not allowed to do action')))
+  }
+
+  if (code === UNAUTHORIZED || (code === ATLAS_ERROR && message.includes('not allowed to do action'))) {
     return `The MongoDB user lacks privileges on the collection '${collection}', or no credentials were given. Grant the actions find, insert and update, or the role readWrite.`;
-  if (isUnsupported({ code }) || name === 'MongoCompatibilityError' || message.includes('wire version'))
+  }
+
+  if (isUnsupported({ code }) || name === 'MongoCompatibilityError' || message.includes('wire version')) {
     return UNSUPPORTED_SERVER;
-  if (CLOSED_CLIENT_ERRORS.has(name))
+  }
+
+  if (CLOSED_CLIENT_ERRORS.has(name)) {
     return 'The MongoDB client has been closed. Close it only after the locks have been released.';
-  if (CONFIGURATION_ERRORS.has(name) || code === 'ENOENT')
+  }
+
+  if (CONFIGURATION_ERRORS.has(name) || code === 'ENOENT') {
     return "The MongoDB driver cannot use its connection settings. See the error's `cause`.";
+  }
+
   return undefined;
 }
 

@@ -54,23 +54,32 @@ export function openMongodb(options: MongodbLockOptions, Client: MongoClientClas
 
 export function createSource(options: MongodbLockOptions, Client: MongoClientClass): MongodbSource {
   const { url, client, connection } = options;
-  if ([url, client, connection].filter((value) => value !== undefined).length !== 1)
+
+  if ([url, client, connection].filter((value) => value !== undefined).length !== 1) {
     throw new LockOptionsError('url', 'or `client` or `connection` is required. Set exactly one of them.');
+  }
+
   const database = validateDatabaseName(options.database);
   const collection = validateCollectionName(options.collection ?? 'nestjs_locked');
   checkDriverVersion('mongodb', { minimum: MINIMUM_DRIVER }, BACKEND_NAME);
 
   if (connection !== undefined) {
-    if (!isMongooseConnection(connection))
+    if (!isMongooseConnection(connection)) {
       throw new LockOptionsError('connection', 'must be a Mongoose connection. Pass a MongoClient as `client`.');
+    }
+
     const selectDb = (db: Db): Db => (database === undefined ? db : db.client.db(database));
     return borrowClient(async () => selectDb(await getDb(connection)), collection);
   }
+
   if (client !== undefined) {
-    if (typeof (Object(client) as Partial<MongodbClient>).db !== 'function')
+    if (typeof (Object(client) as Partial<MongodbClient>).db !== 'function') {
       throw new LockOptionsError('client', 'must be a MongoClient. Pass a Mongoose connection as `connection`.');
+    }
+
     return borrowClient(() => client.db(database) as Db, collection);
   }
+
   // Reports an invalid URL now. A client that never connects holds no resources.
   createClient(Client, url);
   return ownClient((timeoutMs) => createClient(Client, url, timeoutMs), database, collection);

@@ -53,6 +53,7 @@ export function ownClient(
       if (current?.client === client) current = undefined;
       throw error;
     }
+
     // A client that was closed while it resolved an SRV name still connects, so it must be closed again.
     if (current?.client !== client) await client.close();
     return openCollection(client.db(database), collectionName);
@@ -66,6 +67,7 @@ export function ownClient(
         const client = createClient(timeoutMs);
         current = { client, collection: connect(client) };
       }
+
       return current.collection;
     },
     close: async () => {

@@ -28,11 +28,15 @@ function getDefaults(timeoutMs: number): MongoClientOptions {
 export function createClient(Client: MongoClientClass, text: unknown, timeoutMs = OPERATION_TIMEOUT_MS): MongoClient {
   // The driver accepts only a lower-case scheme.
   const url = typeof text === 'string' ? text.trim().replace(/^[^:]*/, (scheme) => scheme.toLowerCase()) : '';
-  if (!/^mongodb(\+srv)?:\/\//.test(url))
+
+  if (!/^mongodb(\+srv)?:\/\//.test(url)) {
     throw new LockOptionsError('url', 'must start with mongodb:// or mongodb+srv://.');
+  }
+
   const query = url.split('?')[1] ?? '';
   const given = new Set([...new URLSearchParams(query).keys()].map((name) => name.toLowerCase()));
   const defaults = Object.entries(getDefaults(timeoutMs)).filter(([name]) => !given.has(name.toLowerCase()));
+
   try {
     // The backend has its own retries, and retryable writes would make the server store a copy of each document.
     return new Client(url, { ...Object.fromEntries(defaults), retryWrites: false });

@@ -66,8 +66,11 @@ async function checkUpdate(collection: LockCollection): Promise<void> {
     [{ $set: { purgeAt: '$$NOW', comparesBytes: { $lt: ['B', 'a'] } } }],
     { upsert: true, returnDocument: 'after' },
   );
-  if (Object.prototype.toString.call(document?.['purgeAt']) !== '[object Date]')
+
+  if (Object.prototype.toString.call(document?.['purgeAt']) !== '[object Date]') {
     throw createPermanentError(UNSUPPORTED_SERVER);
+  }
+
   if (document?.['comparesBytes'] !== true) {
     throw createPermanentError(
       `The MongoDB collection '${collection.namespace}' has a default collation, so different keys, such as 'a' and 'A', could be the same lock. ` +

@@ -56,10 +56,12 @@ export class UpdateSender {
     if (typeof result === 'string') return { outcome: result };
 
     const current = toRecord(result);
+
     if (current?.version === version) {
       this.#policy.noteAppliedSwap(id);
       return { outcome: 'applied', writtenAt: current.writtenAt };
     }
+
     this.#policy.noteConflict(request);
     return { outcome: 'conflict', current };
   }
@@ -119,6 +121,7 @@ export class UpdateSender {
     for (const [index, { id }] of batch.entries()) {
       if (results[index] === 'unknown') this.#policy.noteMissingResult(id);
     }
+
     return results;
   }
 

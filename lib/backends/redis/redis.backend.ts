@@ -221,27 +221,32 @@ export class RedisBackend implements LockBackend, WakeListener {
   /** Reports a request of the checks that is being resent, to a replica or a proxy, before the core's timeout does. */
   #explainTimeout(checks: Promise<void>): Promise<void> {
     const disconnectsBefore = this.#connections.disconnectCount;
+
     const onTimeout = (): Promise<void> => {
       const { readOnlyError, connectionError, disconnectCount } = this.#connections;
       if (readOnlyError) return Promise.reject(toBackendError(readOnlyError));
       const isClosedByServer = !connectionError && disconnectCount - disconnectsBefore >= REPEATED_DISCONNECTS;
       return isClosedByServer ? Promise.reject(createRepeatedCloseError()) : checks;
     };
+
     return withTimeout(checks, TIMEOUT_SHARES.redisReply * this.#connections.timeoutMs, { onTimeout });
   }
 
   /** Returns a function that throws once `close()` has been called. The next step of a ping would reopen the connections. */
   #watchClose(): () => void {
     const closeCount = this.#closeCount;
+
     return () => {
-      if (this.ownsConnections && this.#closeCount > closeCount)
+      if (this.ownsConnections && this.#closeCount > closeCount) {
         throw toBackendError(new Error('Connection is closed.'));
+      }
     };
   }
 
   async #runStartupChecks(run: CheckRun): Promise<void> {
     const { assertOpen } = run;
     const client = this.#connections.commands;
+
     try {
       await this.#connections.ready();
       assertOpen();

@@ -58,10 +58,12 @@ export class RedisWaiter {
   /** Tries to acquire the key, and refreshes the queue entry if it is busy. Safe to call at any time. */
   poll(): void {
     if (this.#isSettled) return;
+
     if (this.#isPolling) {
       this.#needsAnotherPoll = true;
       return;
     }
+
     clearTimeout(this.#timer);
     this.#isPolling = true;
     this.#needsAnotherPoll = false;
@@ -81,10 +83,12 @@ export class RedisWaiter {
    */
   schedulePoll(delayMs: number): void {
     if (this.#isSettled) return;
+
     if (delayMs <= 0) {
       this.poll();
       return;
     }
+
     clearTimeout(this.#timer);
     this.#timer = setTimeout(() => this.poll(), Math.min(delayMs, this.#ttlMs / 3)).unref();
   }
@@ -98,6 +102,7 @@ export class RedisWaiter {
   #handleReply(reply: AcquireReply): void {
     if (this.#isSettled) return;
     this.#isPolling = false;
+
     if (this.#isLeaving) {
       this.#leave();
     } else if (reply.granted) {

@@ -74,6 +74,7 @@ export class WakeChannel {
 
   async #subscribe(): Promise<void> {
     const cancelTimeout = startWatchdog(this.timeoutMs, () => this.client.disconnect(true));
+
     try {
       await this.client.subscribe(this.name, this.name + COUNTED_SUFFIX);
       // Check every time: after a failover this connection may be on a replica, whose subscribers the master does not

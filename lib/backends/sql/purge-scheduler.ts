@@ -54,11 +54,13 @@ export class PurgeScheduler {
     if (!this.#isFirstScan || this.getUsedKey() === undefined) return;
     const deadline = systemClock.mono() + FINISH_TIMEOUT_MS;
     const ended = new AbortController();
+
     const scanUntilDeadline = async (): Promise<void> => {
       let hasMore = true;
       // SQLite is synchronous, so the timer below cannot end this loop.
       while (hasMore && !ended.signal.aborted && systemClock.mono() < deadline) hasMore = await this.#purgeSlice(purge);
     };
+
     await Promise.race([scanUntilDeadline(), sleep(FINISH_TIMEOUT_MS, { signal: ended.signal })]);
     ended.abort();
   }
@@ -68,6 +70,7 @@ export class PurgeScheduler {
       const hasMore = await this.#purgeSlice(this.purge);
       if (this.#timer === timer) this.#schedule(hasMore ? SLICE_INTERVAL_MS : jittered(SCAN_INTERVAL_MS));
     };
+
     const timer = systemClock.setTimer(() => void onTimer(), delayMs);
     this.#timer = timer;
   }

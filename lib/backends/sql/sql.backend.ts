@@ -86,11 +86,15 @@ export class SqlBackend implements LockBackend {
     const { joinsQueue = request.mayWait && this.keepsPlaces(leaseMs) } = request;
     const run = this.#connection.untilClosed(key);
     if (joinsQueue && this.#fairnessDelay.wasJustQueued(owner)) return { busy: true };
+
     if (this.#fairnessDelay.has(key)) {
       await this.#fairnessDelay.wait(key, () => run((table) => table.readStatus(key)), request.signal);
     }
-    if (request.mode === 'shared')
+
+    if (request.mode === 'shared') {
       return await acquireShared(request, run, this.#sharedUpdater, this.#fairnessDelay, this.#connection.timeoutMs);
+    }
+
     const result = await run((table) => table.acquire(key, owner, turns, leaseMs, joinsQueue), undefined, request);
     if (!isGrant(result)) return { busy: true, remainingMs: Math.max(result?.remainingMs ?? 0, 0) };
     // Use the remaining time if it is shorter than the requested lease: a retry may find a lease that started earlier.
@@ -124,6 +128,7 @@ export class SqlBackend implements LockBackend {
         await this.#sharedUpdater.update(table, key, releaseChange);
         return;
       }
+
       if ((await table.dequeue?.(key, owner)) === true) return;
       // Count all tokens as used, because the real number is unknown.
       const params = { used: MAX_TURNS, keepMs: 0 };

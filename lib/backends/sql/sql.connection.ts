@@ -66,10 +66,12 @@ export class SqlConnection {
     for (let attempt = 1; ; attempt++) {
       try {
         this.#assertOpen(generation, mayBeDone, key);
+
         if (table === undefined) {
           table = await this.#ensureOpen();
           this.#assertOpen(generation, mayBeDone, key);
         }
+
         return await operation(table, mayBeDone);
       } catch (cause) {
         const knownOutcome = getKnownOutcome(cause);
@@ -80,6 +82,7 @@ export class SqlConnection {
         mayBeDone ||= table !== undefined && (transient ? (knownOutcome ?? outcome) : outcome) === 'unknown';
         // A wrapper that spreads the request loses `signal`, which is a getter.
         const isUnwanted = kind === 'connection' && request?.signal?.aborted === true;
+
         if (!transient || isUnwanted || systemClock.mono() >= deadline) {
           const wasDropped = kind === 'unprepared' && table !== undefined;
           throw new LockBackendError(wasDropped ? describeDroppedTable(unwrapDriverError(cause).message) : message, {
@@ -88,6 +91,7 @@ export class SqlConnection {
             ...{ transient, key, backend: this.#dialect.name, cause },
           });
         }
+
         // After a later attempt, core's own timeout would replace the error that names the cause.
         await backOff(attempt, kind, deadline - systemClock.mono());
       }
@@ -100,6 +104,7 @@ export class SqlConnection {
     this.#generation++;
     const table = await opening?.catch(() => undefined);
     if (table === undefined) return;
+
     if (this.#table === table) {
       this.#table = undefined;
       await Promise.all([
@@ -107,6 +112,7 @@ export class SqlConnection {
         this.#markPurge.finish((after) => table.marks.purge(after)),
       ]);
     }
+
     await table.close();
   }
 
@@ -146,11 +152,13 @@ export class SqlConnection {
    */
   #openInTime(): Promise<LockTable> {
     const opening = this.#dialect.open(this.timeoutMs);
+
     const onTimeout = (): never => {
       opening.then((late) => late.close()).catch(() => undefined);
       const message = `Connecting to the lock database timed out after ${String(this.#retryTimeoutMs)} ms. Check that the database is reachable. If it is only slow, increase \`operationTimeout\`.`;
       throw new LockBackendError(message, { outcome: 'not-applied', transient: true, backend: this.#dialect.name });
     };
+
     return withTimeout(opening, this.#retryTimeoutMs, { onTimeout });
   }
 }

@@ -37,10 +37,12 @@ export class SqlHold implements Hold {
     return await this.run(async (table, mayBeDone) => {
       const released = await table.release(this.key, this.owner, { first: this.first, used, keepMs, again });
       if (released?.isHandedOff === true && again !== undefined) this.fairnessDelay.recordQueued(again);
+
       if (released?.hasWaiters === true) {
         const last = this.first + BigInt(used) - 1n;
         this.fairnessDelay.start(this.key, last, sent - this.grantedAt, systemClock.mono() - sent);
       }
+
       // If an earlier attempt lost its reply and the row no longer belongs to this owner, assume that the attempt
       // released it.
       return released !== undefined || mayBeDone;

@@ -24,8 +24,10 @@ export function createTypeOrmServer(connection: ServerOptions, DataSource: DataS
       const options = { ...lockOptions, extra, poolErrorHandler: () => undefined };
       return ((await initializeDriver(DataSource, options)) as { master: PgPool }).master;
     };
+
     return { engine: 'postgres', openPool };
   }
+
   const openPool = async (overrides: DriverOptions): Promise<Mysql2Pool> => {
     checkTypeOrmDriver('mysql2', 'mysql', connection.driver);
     checkVerifyIdentitySupport(connection.ssl, 'mysql');
@@ -33,6 +35,7 @@ export function createTypeOrmServer(connection: ServerOptions, DataSource: DataS
     const options = { ...toLockOptions(connection, overrides), connectorPackage: 'mysql2' };
     return ((await initializeDriver(DataSource, options)) as { pool: Mysql2Pool }).pool;
   };
+
   return { engine: 'mysql', openPool };
 }
 

@@ -59,18 +59,21 @@ export function openTypeOrm(options: TypeOrmOptions, DataSource: DataSourceClass
   assertKnownOptions(options, [...SOURCE_OPTIONS, ...SERVER_SETTINGS, 'credentials', 'onWarning']);
   const values = options as unknown as ServerOwnOptions & Readonly<Record<string, unknown>>;
   const [source, ...extraSources] = SOURCE_OPTIONS.filter((name) => values[name] !== undefined);
+
   if (source === undefined) {
     throw new LockOptionsError(
       'dataSource',
       'is missing. Set one of `dataSource`, `connection` and `url`. If the value comes from an environment variable, check that the variable is set.',
     );
   }
+
   if (extraSources.length > 0) {
     throw new LockOptionsError(
       'dataSource',
       'and the options `connection` and `url` are alternatives. Set only one of the three.',
     );
   }
+
   const { dataSource, connection, url, ...backendOptions } = values;
   if (source === 'url') return openFromUrl(url, backendOptions, DataSource);
   const dataSourceOptions =
@@ -85,11 +88,14 @@ function openFromOptions(
   DataSource: DataSourceClass,
 ): LockBackend {
   const { type, database } = Object(options) as Record<string, unknown>;
-  if (typeof type !== 'string')
+
+  if (typeof type !== 'string') {
     throw new LockOptionsError(
       source,
       'has no TypeORM database `type`. Pass a DataSource as `dataSource`, or DataSource options as `connection`.',
     );
+  }
+
   if (SERVER_TYPES.includes(type)) {
     const server = createTypeOrmServer(options as ServerOptions, DataSource);
     warnIfUrlIsNotMaster(options as ServerOptions, parseOnWarning(backendOptions.onWarning));
@@ -99,8 +105,11 @@ function openFromOptions(
       server.engine === 'postgres' ? { ...backendOptions, schema: ownSchema ?? schema } : backendOptions;
     return new SqlBackend(createServerDialect(server, withSchema));
   }
-  if (type !== 'better-sqlite3')
+
+  if (type !== 'better-sqlite3') {
     throw new LockOptionsError(source, `has the unsupported database type '${type}'. ${SUPPORTED_DATABASES_HINT}`);
+  }
+
   assertKnownOptions(backendOptions, ['table']);
   const dialect = new SqliteDialect({
     file: validateFilePath(database, source),
@@ -114,10 +123,12 @@ function openFromOptions(
 function openFromUrl(given: unknown, backendOptions: ServerOwnOptions, DataSource: DataSourceClass): LockBackend {
   const url = parseString('url', given).trim();
   const parsed = parseServerUrl(url);
+
   if (parsed) {
     const server = createTypeOrmServer(toDataSourceOptions(parsed), DataSource);
     return new SqlBackend(createServerDialect(server, mergeUrlOptions(parsed.backendOptions, backendOptions)));
   }
+
   if (/^sqlite:/i.test(url)) return openSqliteUrl(url, backendOptions);
   // Report only the scheme, because the URL may contain a password.
   const [, scheme] = /^([a-z][a-z0-9+.-]*):/i.exec(url) ?? [];

@@ -2,6 +2,7 @@ import { BlockList, isIP } from 'node:net';
 import type { Server } from './client/raw-client.js';
 
 const PRIVATE_ADDRESSES = new BlockList();
+
 for (const [network, prefix] of [
   ['127.0.0.0', 8],
   ['10.0.0.0', 8],
@@ -12,6 +13,7 @@ for (const [network, prefix] of [
 ] as const) {
   PRIVATE_ADDRESSES.addSubnet(network, prefix, 'ipv4');
 }
+
 PRIVATE_ADDRESSES.addAddress('::1', 'ipv6');
 PRIVATE_ADDRESSES.addSubnet('fc00::', 7, 'ipv6');
 PRIVATE_ADDRESSES.addSubnet('fe80::', 10, 'ipv6');

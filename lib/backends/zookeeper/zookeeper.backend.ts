@@ -64,6 +64,7 @@ export class ZookeeperBackend implements LockBackend {
 
   async inspect(key: string): Promise<StoredHold[]> {
     const { path, names } = this.#getParent(key);
+
     try {
       return await readHolds(await this.#sessions.current.getConnection(), path, names);
     } catch (error) {

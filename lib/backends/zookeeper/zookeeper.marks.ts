@@ -54,6 +54,7 @@ export class ZookeeperMarks implements MarkStore {
     return this.#withRetry(key, async (connection, node) => {
       // Most keys have no mark yet, so try to create the znode first, which takes one round trip.
       if (expected === undefined && (await tryWriteMark(connection, node, data))) return true;
+
       for (;;) {
         const found = await readMark(connection, node);
         if (found.text !== expected) return found.text === text;
@@ -75,15 +76,20 @@ export class ZookeeperMarks implements MarkStore {
       try {
         return await operation(await session.getConnection(), node);
       } catch (error) {
-        if (isConnectionLoss(error) || isKeeperError(error, 'sessionExpired'))
+        if (isConnectionLoss(error) || isKeeperError(error, 'sessionExpired')) {
           lostReplyError = new KeeperError(
             CODES.connectionLoss,
             'The connection was lost before the reply arrived.',
             error,
           );
+        }
+
         const successor = this.#sessions.getSuccessor(session);
-        if ((!successor && !isConnectionLoss(error)) || systemClock.mono() > deadline)
+
+        if ((!successor && !isConnectionLoss(error)) || systemClock.mono() > deadline) {
           throw toLockError(lostReplyError ?? error, key);
+        }
+
         session = successor ?? session;
       }
     }
@@ -102,6 +108,7 @@ function getMarkNode(lockPath: string): MarkNode {
  */
 async function readMark(connection: Connection, { parentPath, path }: MarkNode): Promise<FoundMark> {
   const replies = Promise.all([connection.touch(parentPath), connection.read(path)]);
+
   try {
     const [{ mtime: now }, stored] = await replies;
     if (!stored) return { text: undefined, now };
@@ -126,8 +133,10 @@ async function tryWriteMark(
     await connection.put(path, data, version);
     return true;
   } catch (error) {
-    if (isKeeperError(error, 'nodeExists') || isKeeperError(error, 'badVersion') || isKeeperError(error, 'noNode'))
+    if (isKeeperError(error, 'nodeExists') || isKeeperError(error, 'badVersion') || isKeeperError(error, 'noNode')) {
       return false;
+    }
+
     throw error;
   }
 }

@@ -114,13 +114,17 @@ export function openZookeeper(
   checkDriverVersion('node-zookeeper-client', { exact: '1.1.3' }, 'zookeeper');
   assertKnownOptions(options, OPTIONS);
   const { url, root = '/locks', pathOf, containers = true } = options;
-  if (pathOf !== undefined && typeof pathOf !== 'function')
+
+  if (pathOf !== undefined && typeof pathOf !== 'function') {
     throw new LockOptionsError('pathOf', 'must be a function that returns the znode path for a key.');
+  }
+
   parseBoolean('containers', containers);
   const onWarning = parseOnWarning(options.onWarning);
   const { servers, chroot, credentials, session, tlsQuery } = parseZookeeperUrl(parseString('url', url));
   const getTlsOptions = parseTls(options.tls, tlsQuery);
   const publicServers = getTlsOptions ? [] : findPublicServers(servers);
+
   if (publicServers.length > 0) {
     onWarning(
       'zookeeper-unencrypted',
@@ -128,6 +132,7 @@ export function openZookeeper(
         "because the URL has no TLS parameter. Use the servers' secure port with `tls=true`, or a private network.",
     );
   }
+
   if (chroot.includes(',')) {
     onWarning(
       'zookeeper-hosts-in-chroot',
@@ -136,6 +141,7 @@ export function openZookeeper(
         'once, after the last host: zookeeper://a,b/shop. That moves the locks, so stop the old processes first.',
     );
   }
+
   const names = RECIPES[parseRecipe(options)];
   const rootPath = joinPaths(chroot, validatePath('root', parseString('root', root)));
   const settings = {
@@ -174,21 +180,26 @@ function parseRecipe({ recipe = 'mutex', root, pathOf }: ZookeeperLockOptions): 
 
 function usesOpenAcl({ access }: ZookeeperLockOptions, credentials: string | undefined): boolean {
   if (access !== undefined) parseChoice('access', access, ['creator', 'open']);
-  if (access === 'creator' && credentials === undefined)
+
+  if (access === 'creator' && credentials === undefined) {
     throw new LockOptionsError(
       'access',
       "is 'creator', but the URL has no credentials. Add user:password@ to the URL, or use 'open'.",
     );
+  }
+
   return (access ?? (credentials === undefined ? 'open' : 'creator')) === 'open';
 }
 
 /** @throws LockOptionsError if `pathOf` returned a path that cannot be used for a lock */
 function validateLockPath(path: string): string {
-  if (path === '/')
+  if (path === '/') {
     throw new LockOptionsError(
       'pathOf',
       "returned '/', which cannot be used for a lock. Return a path such as /locks/order-7.",
     );
+  }
+
   return validatePath('pathOf', path);
 }
 

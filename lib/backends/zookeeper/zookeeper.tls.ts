@@ -17,6 +17,7 @@ const ADDRESS_OPTIONS = ['host', 'port', 'path', 'socket'];
 export function parseTls(option: unknown, query = new URLSearchParams()): GetTlsOptions | undefined {
   const overrides = parseOverrides(option);
   if (!usesTls(option, query)) return undefined;
+
   const getOptions = (): ConnectionOptions => {
     const options = { ...readUrlTlsFiles(query), ...overrides };
     assertUsableIdentity(options);
@@ -24,6 +25,7 @@ export function parseTls(option: unknown, query = new URLSearchParams()): GetTls
     assertUsableCa(options);
     return options;
   };
+
   // A bad file fails the startup, and not only the first connection.
   getOptions();
   return getOptions;
@@ -31,23 +33,35 @@ export function parseTls(option: unknown, query = new URLSearchParams()): GetTls
 
 function usesTls(option: unknown, query: URLSearchParams): boolean {
   const values = query.getAll('tls');
-  if (values.some((value) => value !== 'true' && value !== 'false'))
+
+  if (values.some((value) => value !== 'true' && value !== 'false')) {
     throw new LockOptionsError('tls', 'must be true or false in the URL.');
+  }
+
   const isOn = Boolean(option) || values.includes('true') || TLS_FILE_PARAMETERS.some((name) => query.has(name));
-  if (isOn && (option === false || values.includes('false')))
+
+  if (isOn && (option === false || values.includes('false'))) {
     throw new LockOptionsError('tls', 'is false, but another setting turns TLS on. Remove one of them.');
+  }
+
   return isOn;
 }
 
 /** Omits the options that are `undefined`, which would otherwise erase a file of the URL or a default of Node.js. */
 function parseOverrides(option: unknown): ConnectionOptions {
   if (option === undefined || typeof option === 'boolean') return {};
-  if (typeof option !== 'object' || option === null || Symbol.iterator in option)
+
+  if (typeof option !== 'object' || option === null || Symbol.iterator in option) {
     throw new LockOptionsError('tls', 'must be true, false or the options of tls.connect().');
+  }
+
   const entries = Object.entries(option).filter(([, value]) => value !== undefined);
   const [addressOption] = entries.find(([name]) => ADDRESS_OPTIONS.includes(name)) ?? [];
-  if (addressOption !== undefined)
+
+  if (addressOption !== undefined) {
     throw new LockOptionsError('tls', `must not have \`${addressOption}\`, because the URL names the servers.`);
+  }
+
   return Object.fromEntries(entries);
 }
 

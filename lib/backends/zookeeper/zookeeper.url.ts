@@ -37,14 +37,20 @@ export function parseZookeeperUrl(text: string): ZookeeperTarget {
   const url = text.trim();
   const { user, password, hosts, chroot = '', query = '' } = URL_PATTERN.exec(url)?.groups ?? {};
   const parameters = new URLSearchParams(query);
-  if (hosts === undefined || mayEndPassword(parameters))
+
+  if (hosts === undefined || mayEndPassword(parameters)) {
     throw invalidUrlError(`is not a valid ZooKeeper URL. ${ENCODING_HINT}`);
+  }
+
   const session = parameters.get('session');
   const unknown = [...parameters.keys()].find((name) => !PARAMETERS.includes(name));
-  if (unknown !== undefined)
+
+  if (unknown !== undefined) {
     throw invalidUrlError(
       `has the unknown query parameter ${JSON.stringify(unknown.slice(0, 50))}. Valid parameters: ${PARAMETERS.join(', ')}.`,
     );
+  }
+
   const location = { servers: hosts.split(',').map(parseServer), chroot: parseChroot(chroot) };
   warnIfCredentialsAreAmbiguous(url);
   return {

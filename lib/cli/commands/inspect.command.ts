@@ -21,6 +21,7 @@ export const inspect: Command = {
     const target = new Target(args);
     return target.withLocker('inspect', async (locker) => {
       const lock = await addClaim(locker, await locker.inspect(key));
+
       if (args.isSet('json')) {
         stdout.json(lock);
       } else {
@@ -30,6 +31,7 @@ export const inspect: Command = {
         printChains(stdout, lock.chains);
         printGaps(stdout, lock.gaps);
       }
+
       if (lock.state === 'free') await warnAboutOtherNamespaces(locker, lock.key, stderr);
       return getResultExitCode(lock);
     });

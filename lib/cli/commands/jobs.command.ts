@@ -36,8 +36,11 @@ export const jobs: Command = {
       if (args.isSet('json')) stdout.json({ jobs: found });
       else printJobs(stdout, found, target);
       const problems = found.filter(({ overdueMs, error }) => error !== undefined || overdueMs > maxOverdueMs);
-      for (const { key, error, overdueMs } of problems)
+
+      for (const { key, error, overdueMs } of problems) {
         stderr.error(`${quote(key)}: ${error ?? `The job is overdue by ${formatDuration(overdueMs)}.`}`);
+      }
+
       return problems.length > 0 ? EXIT.problem : EXIT.ok;
     });
   },

@@ -22,12 +22,15 @@ export const list: Command = {
     const target = new Target(args);
     return target.withLocker('inspect', async (locker) => {
       const result = await locker.list({ prefix, limit });
+
       if (args.isSet('json')) {
         stdout.json(result);
         return getResultExitCode(result);
       }
+
       const filter = prefix ? ` that start with ${formatKey(target.getFullKey(prefix))}` : '';
       stdout.paragraph(`Locks${filter} in ${target.describe()}`, 'dim');
+
       if (result.locks.length > 0) {
         stdout.line();
         printLockTable(stdout, result.locks);
@@ -37,6 +40,7 @@ export const list: Command = {
           'No process reports a lock. Locks that are less than 2 s old, and processes that send no heartbeats, are not listed.',
         );
       }
+
       printChains(stdout, result.chains);
       printGaps(stdout, result.gaps);
       return getResultExitCode(result);

@@ -65,6 +65,7 @@ export const revoke: Command = {
         if (args.isSet('json')) stdout.json(result);
         return result.outcome === 'revoked' ? EXIT.ok : EXIT.problem;
       }
+
       const inspection = await locker.inspect(key);
       const gap = findBackendGap(inspection.gaps);
       if (gap) throw new CliError(`${quote(inspection.key)} was not revoked. ${describeGap(gap)}`, EXIT.unavailable);
@@ -86,22 +87,29 @@ export const revoke: Command = {
           ? await locker.revoke(key, { id: holder.id, reason: request.reason })
           : { ...result, outcome: 'declined' };
       }
+
       output.paragraph(describeResult(result));
-      if (lock.claim)
+
+      if (lock.claim) {
         output.paragraph(`The claim of ${quote(lock.claim.owner)} remains. To end it, add --claim.`, 'yellow');
+      }
 
       const isRevoked = result.outcome === 'revoked' || result.outcome === 'requested';
       const otherKeys = result.holder?.otherKeys?.map(quote).join(', ');
-      if (isRevoked && otherKeys)
+
+      if (isRevoked && otherKeys) {
         output.paragraph(`The same call keeps ${otherKeys} until it ends. If it hangs, revoke each key.`, 'yellow');
+      }
+
       let hasEnded: boolean | undefined;
       if (isRevoked && holder && waitMs !== undefined) {
         const latest = await waitUntilEnded(locker, key, holder, waitMs);
         hasEnded = latest !== undefined;
-        if (latest)
+        if (latest) {
           output.paragraph(`The grant has ended. ${describeNewState(await addClaim(locker, latest))}`, 'green');
-        else stderr.error(`The grant still blocks ${quote(lock.key)} after ${formatDuration(waitMs)}.`);
+        } else stderr.error(`The grant still blocks ${quote(lock.key)} after ${formatDuration(waitMs)}.`);
       }
+
       if (args.isSet('json')) stdout.json({ ...result, hasEnded, claim: lock.claim });
       if (hasEnded === false) return EXIT.busy;
       return isRevoked ? EXIT.ok : EXIT.problem;
@@ -115,6 +123,7 @@ function getOutcomeWithoutHolder({ unknownHolders }: LockInspection): Result['ou
 
 function describeResult({ key, outcome, freeInMs = 0 }: Result): string {
   const release = freeInMs === 0 ? 'has stopped blocking it' : `stops blocking it within ${formatDuration(freeInMs)}`;
+
   switch (outcome) {
     case 'revoked':
       return `Revoked the lease on ${quote(key)}. The holder ${release}.`;

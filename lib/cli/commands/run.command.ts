@@ -66,15 +66,21 @@ export const run: Command = {
     const key = args.getKey(SEPARATOR_ADVICE);
     const [program, ...programArgs] = args.program;
     if (!program) throw new CliError(`The command is missing. ${SEPARATOR_ADVICE}`);
-    if (process.platform === 'win32')
+
+    if (process.platform === 'win32') {
       throw new CliError('`run` needs process groups, which Windows does not have. Use WSL or a container.');
+    }
+
     const minHold = args.getDuration('min-hold', { max: MAX_LEASE_MS });
     // A second server that waited for the end of the minimum hold would repeat the job.
     const wait = args.getDuration('wait') ?? (minHold ? 0 : undefined);
     const lease = args.getDuration('lease', { min: MIN_LEASE_MS, max: MAX_LEASE_MS });
     const target = new Target(args);
-    if (minHold && target.scheme === 'zookeeper')
+
+    if (minHold && target.scheme === 'zookeeper') {
       throw new CliError("On ZooKeeper, --min-hold would end with this process. Use: -- sh -c 'sleep 60 & exec …'");
+    }
+
     const progress = args.isSet('quiet') ? undefined : stderr;
     return target.withLocker('lock', async (locker) => {
       // A log on a full disk must neither prevent the command nor change its exit code.
@@ -88,6 +94,7 @@ export const run: Command = {
       const held = await acquire(locker, key, { wait, lease, minHold, method }, signals, progress);
       if (!held) return EXIT.busy;
       progress?.line(`Acquired ${quote(fullKey)} with token ${String(held.token)}`);
+
       try {
         signals.assertNotInterrupted();
         const command = { program, args: programArgs, leaseMs: locker.prepare({ lease }).leaseMs };

@@ -18,17 +18,21 @@ export const schema: Command = {
   async execute(args, { stdout }) {
     const [name] = args.getOperands(1);
     const target = new Target(args, name === undefined ? undefined : `${name}:`);
+
     if (!target.engine.createDdl) {
       const engines = listEnginesWithDdl().join(', ');
       throw new CliError(`There is no DDL for this backend. The command supports these engines: ${engines}.`);
     }
+
     const statements = await target.engine.createDdl(target, args.isSet('fences'));
+
     if (args.isSet('json')) {
       stdout.json({ statements });
     } else {
       const script = statements.map((statement) => `${statement};`).join('\n\n');
       for (const line of script.split('\n')) stdout.line(line);
     }
+
     return EXIT.ok;
   },
 };

@@ -44,11 +44,13 @@ async function checkBackend(locker: Locker, target: Target): Promise<Finding[]> 
     await attempt('latency', 'failed', () => checkLatency(locker)),
     await attempt('locks', 'failed', () => checkLocks(locker, target)),
   ];
+
   if (marks) {
     // Locking works without marks, so their absence is not a failure.
     findings.push(await attempt('marks', 'warning', () => checkMarks(marks)));
     findings.push(await checkClock(marks).catch(() => createFinding('clock', 'unknown', 'This check needs marks.')));
   }
+
   const settings = await target.engine
     .checkSettings?.(target)
     .catch((error: unknown) => [createFinding('settings', 'unknown', describeReadFailure(error))]);
@@ -58,8 +60,10 @@ async function checkBackend(locker: Locker, target: Target): Promise<Finding[]> 
 
 /** Turns the failure of the first step into a finding. Invalid arguments stay errors. */
 function explainFailure(error: unknown): Finding[] {
-  if (error instanceof CliError && error.exitCode === EXIT.unavailable)
+  if (error instanceof CliError && error.exitCode === EXIT.unavailable) {
     return [createFinding('connection', 'failed', error.message)];
+  }
+
   if (!(error instanceof LockBackendError)) throw error;
   if (error.unprepared) return [createFinding('locks', 'failed', error.message, CREATE_TABLES)];
   const fix = isUnanswered(error)
@@ -88,11 +92,13 @@ function isUnanswered({ transient, outcome }: LockBackendError): boolean {
 
 async function checkLatency(locker: Locker): Promise<Finding> {
   const samples: number[] = [];
+
   while (samples.length < LATENCY_SAMPLES) {
     const start = performance.now();
     await locker.ping();
     samples.push(performance.now() - start);
   }
+
   const median = samples.sort((a, b) => a - b)[Math.floor(LATENCY_SAMPLES / 2)] ?? 0;
   const detail = `A round trip takes ${median.toFixed(1)} ms (median of ${LATENCY_SAMPLES}).`;
   if (median <= MAX_LATENCY_MS) return createFinding('latency', 'ok', detail);
@@ -121,12 +127,15 @@ async function checkClock(marks: MarkStore): Promise<Finding> {
   const { now } = await marks.read(PROBE_MARK);
   // The backend read its clock at some time during the request, so only the distance to that period is certain.
   const offsetMs = now - Math.min(Math.max(now, before), Date.now());
-  if (Math.abs(offsetMs) <= MAX_CLOCK_OFFSET_MS)
+
+  if (Math.abs(offsetMs) <= MAX_CLOCK_OFFSET_MS) {
     return createFinding(
       'clock',
       'ok',
       `The backend's clock is within ${formatDuration(MAX_CLOCK_OFFSET_MS)} of this machine's.`,
     );
+  }
+
   const direction = offsetMs > 0 ? 'ahead of' : 'behind';
   const detail = `The backend's clock is ${formatDuration(Math.abs(offsetMs))} ${direction} this machine's.`;
   return createFinding(

@@ -23,8 +23,10 @@ const cassandraEngine: Engine = {
     return Promise.resolve([createFinding('durability', 'unknown', detail, fix)]);
   },
   async createDdl({ url, options }, includesFences) {
-    if (includesFences)
+    if (includesFences) {
       throw new CliError('Cassandra has no fence table, because the token is stored in your own rows.');
+    }
+
     const { parseCassandraUrl } = await import('../../backends/cassandra/cassandra.url.js');
     const { lockTableCql } = await import('../../backends/cassandra/cassandra.statements.js');
     const keyspace = url.includes('//') ? parseCassandraUrl(url).options['keyspace'] : undefined;
@@ -40,8 +42,11 @@ const memoryEngine: Engine = {
   verify({ url }, access) {
     const problem =
       'The memory backend is private to each process, so this command sees and excludes no other process.';
-    if (access === 'lock' && !/singleProcess=true/i.test(url))
+
+    if (access === 'lock' && !/singleProcess=true/i.test(url)) {
       throw new CliError(`${problem} Use a shared backend, or accept this with memory:?singleProcess=true.`);
+    }
+
     process.emitWarning(problem);
   },
 };

@@ -18,13 +18,18 @@ export const mongodbEngine: Engine = {
     // `test` is the driver's default, and a URL usually names `admin` only to log in.
     const isDoubtful =
       database === undefined && (name === 'admin' || (name === 'test' && url.split(/[/?]/)[3] !== name));
+
     if (exists) {
       if (isDoubtful) process.emitWarning(`This command uses the database ${quote(name)}. ${ADVICE}`);
       return;
     }
+
     const problem = `The collection ${quote(collection)} does not exist in the database ${quote(name)}.`;
-    if (access === 'inspect' || isDoubtful)
+
+    if (access === 'inspect' || isDoubtful) {
       throw new CliError(`${problem} Check the URL and --collection. ${ADVICE}`, EXIT.unavailable);
+    }
+
     process.emitWarning(`${problem} It will be created. No application has used it yet. ${ADVICE}`);
   },
 
@@ -36,6 +41,7 @@ export const mongodbEngine: Engine = {
 
 async function findCollection(url: string, database: string | undefined, collection: string) {
   const client = createClient(await importMongoClient(), url);
+
   try {
     const db = client.db(database);
     // With the first two options, the user needs no privilege besides those on the collection.

@@ -10,6 +10,7 @@ export const redisEngine: Engine = {
     const { RedisConnections } = await import('../../backends/redis/connections/redis.connections.js');
     const { parseRedisUrl } = await import('../../backends/redis/client/redis.url.js');
     const connections = new RedisConnections(parseRedisUrl(url, await import('ioredis')));
+
     try {
       await connections.ready();
       const masters = connections.commands.nodes?.('master') ?? [connections.commands];
@@ -49,8 +50,11 @@ function checkDurability(isAppendOnly: string | undefined, fsync: string | undef
   const finding = (status: Finding['status'], detail: string): Finding =>
     createFinding('durability', status, detail, status === 'ok' ? undefined : fix);
   if (isAppendOnly === undefined) return finding('unknown', 'The server does not report its persistence.');
-  if (isAppendOnly !== '1')
+
+  if (isAppendOnly !== '1') {
     return finding('warning', 'appendonly is off, so a restart loses held locks and job records.');
+  }
+
   if (fsync === undefined) return finding('unknown', 'appendonly is on, but this user cannot read appendfsync.');
   if (fsync === 'always') return finding('ok', 'appendonly is on, and appendfsync is always.');
   return finding('warning', `appendfsync is ${fsync}, so a power failure can lose the latest grants.`);

@@ -12,6 +12,7 @@ export const postgresEngine: Engine = {
     const { default: pg } = await import('pg');
     const timeouts = { connectionTimeoutMillis: OPERATION_TIMEOUT_MS, query_timeout: OPERATION_TIMEOUT_MS };
     const pool = new pg.Pool({ ...(await getDriverOptions(url)), ...timeouts });
+
     try {
       const { rows } = await pool.query<Record<string, string>>(
         `SELECT current_setting('synchronous_commit') AS synchronous_commit, current_setting('fsync') AS fsync`,
@@ -37,6 +38,7 @@ export const mysqlEngine: Engine = {
     const openPool = createMysql2PoolOpener(mysql2, await getDriverOptions(url));
     const driverPool = await openPool({ connectTimeout: OPERATION_TIMEOUT_MS });
     const pool = new MysqlPool(driverPool, OPERATION_TIMEOUT_MS, new AbandonedSessions(1));
+
     try {
       const { result } = await pool.execute({ text: 'SELECT @@innodb_flush_log_at_trx_commit' });
       const [[flush]] = result as [[number | string]];

@@ -37,8 +37,10 @@ function getPath(url: string): string {
 
 async function findMissingStorage(path: string, table: string): Promise<string | undefined> {
   if (!existsSync(path)) return `The SQLite file ${quote(path)} does not exist.`;
+
   try {
     const handle = (await detectEngine())(path);
+
     try {
       handle.exec(`PRAGMA busy_timeout = ${BUSY_TIMEOUT_MS}`);
       const rows = handle.prepare('SELECT 1 FROM sqlite_master WHERE name = ? COLLATE NOCASE').all(table);

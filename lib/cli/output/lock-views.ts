@@ -54,10 +54,12 @@ export function printLockDetails(output: Output, lock: LockAndClaim): void {
   const expiry = expiresInMs === undefined ? '' : ` It expires in ${formatDuration(expiresInMs)} unless it is renewed.`;
   output.line(styled('bold', describeState(lock)), expiry);
   for (const holder of holders) printHolder(output, holder);
+
   if (unknownHolders > 0) {
     output.heading(`Unknown holders: ${unknownHolders}`);
     output.paragraph(UNKNOWN_HOLDER_EXPLANATION);
   }
+
   if (lock.claim) printClaim(output, lock.claim);
   if (waiters.length === 0) return;
   output.line();

@@ -78,6 +78,7 @@ export class Output {
   /** Keeps all output back until `work` has settled. A write blocks the event loop if the reader does not keep up. */
   async deferDuring<T>(work: () => Promise<T>): Promise<T> {
     const deferred: string[] = (this.#deferred = []);
+
     try {
       return await work();
     } finally {

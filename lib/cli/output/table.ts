@@ -14,10 +14,12 @@ export function printTable(output: Output, titles: readonly string[], rows: read
     .map((title, index) => ({ title, index, width: getMaxWidth(rows.map((row) => row[index] ?? '')) }))
     .filter(({ width }) => width > 0)
     .map((column) => ({ ...column, width: Math.max(column.width, column.title.length) }));
+
   if (columns.reduce((sum, { width }) => sum + GAP.length + width, -GAP.length) > output.width) {
     printBlocks(output, titles, rows);
     return;
   }
+
   for (const row of [titles.map((title) => styled('bold', title.toUpperCase())), ...rows]) {
     const parts = columns.flatMap(({ index, width }) => [row[index] ?? '', getPadding(row[index] ?? '', width)]);
     output.line(...parts.slice(0, parts.findLastIndex((part) => toPlainText(part).trim() !== '') + 1));
@@ -27,6 +29,7 @@ export function printTable(output: Output, titles: readonly string[], rows: read
 /** Prints indented pairs of a name and a value. Long values wrap, and fields without a value are left out. */
 export function printFields(output: Output, fields: readonly Field[]): void {
   const width = getMaxWidth(fields.map(([name]) => name));
+
   for (const [name, value] of fields.filter((field) => toPlainText(field[1]) !== '')) {
     wrapText(toPlainText(value), output.proseWidth - width - 2 * GAP.length).forEach((line, index) => {
       const label = index === 0 ? name : '';

@@ -10,10 +10,12 @@ export function getTextWidth(text: string): number {
   if (/^[ -~]*$/.test(text)) return text.length;
   let width = 0;
   segmenter ??= new Intl.Segmenter();
+
   for (const { segment } of segmenter.segment(text)) {
     // A combining accent takes no column of its own, but a vowel sign of an Indic script can.
     width += WIDE.test(segment) ? 2 : (segment.match(/[^\p{Mn}\p{Me}]/gu)?.length ?? 0);
   }
+
   return width;
 }
 
@@ -29,5 +31,6 @@ export function wrapText(text: string, width: number): string[] {
       line += word;
     }
   }
+
   return [...lines, line];
 }

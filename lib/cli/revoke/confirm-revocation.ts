@@ -11,12 +11,15 @@ import { CliError } from '../errors.js';
  * @throws CliError if there is no terminal
  */
 export async function confirmRevocation(question: string, selector: string): Promise<boolean> {
-  if (!isatty(0) || !isatty(2))
+  if (!isatty(0) || !isatty(2)) {
     throw new CliError(
       `Nothing was revoked, because there is no terminal to ask for confirmation. To revoke this grant, add ${selector} --yes.`,
     );
+  }
+
   process.stderr.write(escapeInvisible(`${question} [y/N] `));
   const lines = createInterface({ input: process.stdin, terminal: false });
+
   try {
     for await (const answer of lines) return /^y(es)?$/i.test(answer.trim());
     return false;

@@ -27,17 +27,24 @@ export async function revokeClaim(
   const claim = await locker.getClaim(key, { namespace: null });
   if (claim) printClaim(output, claim);
   output.line();
+
   const report = (outcome: ClaimRevocation['outcome'], message: string): ClaimRevocation => {
     output.paragraph(message);
     return { key, outcome, claim };
   };
+
   if (!claim) return report('notHeld', `Nothing was revoked: ${quote(key)} has no claim.`);
-  if (token !== undefined && token !== claim.token)
+
+  if (token !== undefined && token !== claim.token) {
     return report('notHeld', `Nothing was revoked: the claim on ${quote(key)} has another token.`);
+  }
 
   const subject = `the claim of ${quote(claim.owner)} on ${quote(key)}`;
-  if (!isConfirmed && !(await confirmRevocation(`Revoke ${subject}?`, `--token ${claim.token}`)))
+
+  if (!isConfirmed && !(await confirmRevocation(`Revoke ${subject}?`, `--token ${claim.token}`))) {
     return report('declined', 'Nothing was revoked.');
+  }
+
   return (await locker.releaseClaim(key, claim.owner, { namespace: null, ifToken: claim.token }))
     ? report('revoked', `Revoked ${subject}. The owner is not notified.`)
     : report('notHeld', `Nothing was revoked: ${subject} has already ended.`);

@@ -17,11 +17,16 @@ export function parseRevokeRequest(args: Arguments): RevokeRequest {
   const leaseFlag = ['id', 'reason', 'wait'].find((name) => args.getText(name) !== undefined);
   if (args.isSet('claim') && leaseFlag) throw new CliError(`--${leaseFlag} does not apply to a claim. Remove it.`);
   if (token !== undefined && id !== undefined) throw new CliError('Pass either --token or --id, not both.');
-  if (token !== undefined && !/^\d+$/.test(token))
+
+  if (token !== undefined && !/^\d+$/.test(token)) {
     throw new CliError('--token must consist of decimal digits. Copy it from `inspect`.');
+  }
+
   // `Locker.revoke()` checks this too, but the error must come before the question.
-  if (reason.trim() === '' || reason.length > MAX_REASON_LENGTH)
+  if (reason.trim() === '' || reason.length > MAX_REASON_LENGTH) {
     throw new CliError(`--reason must have 1 to ${MAX_REASON_LENGTH} characters.`);
+  }
+
   return { token: token === undefined ? undefined : BigInt(token), id, reason };
 }
 

@@ -22,15 +22,18 @@ export async function waitUntilEnded(
   timeoutMs: number,
 ): Promise<LockInspection | undefined> {
   const deadline = performance.now() + timeoutMs;
+
   for (;;) {
     const lock = await locker.inspect(key);
     const gap = findBackendGap(lock.gaps);
     // The grant may have ended between the two reads, so `lock` could still include it.
     if (!gap && !(await isBlocking(locker, lock, holder))) return await locker.inspect(key);
+
     if (performance.now() >= deadline) {
       if (!gap) return undefined;
       throw new CliError(`It is unknown whether the grant has ended. ${describeGap(gap)}`, EXIT.unavailable);
     }
+
     await sleep(POLL_INTERVAL_MS);
   }
 }

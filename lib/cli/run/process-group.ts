@@ -35,20 +35,26 @@ export class ProcessGroup {
     this.#isKilled ||= signal === 'SIGKILL';
     // The command's own group comes first, so that no process can leave it after the scan and escape SIGKILL.
     const errors = [send(this.#id, signal), ...findOtherGroups(this.#id).map((group) => send(group, signal))];
-    if (errors.includes('EPERM'))
+
+    if (errors.includes('EPERM')) {
       process.emitWarning(`${signal} could not be sent to the command, because it runs as another user.`);
+    }
   }
 
   async #run(program: string, args: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
     // If this process crashes, its lease expires, so the command must not outlive it.
     const kill = (): void => this.signal('SIGKILL');
     process.on('exit', kill);
+
     try {
       const child = spawn(program, args, { env, stdio: 'inherit', detached: true });
       this.#id = child.pid;
       const exitCode = await waitForExit(child);
-      for (let poll = 0; await this.#hasMembers(); poll++)
+
+      for (let poll = 0; await this.#hasMembers(); poll++) {
         await sleep(exponentialDelay(poll, FIRST_POLL_MS, MAX_POLL_MS));
+      }
+
       return exitCode;
     } catch (error) {
       kill();
@@ -90,10 +96,13 @@ function toStartError(error: unknown, program: string): unknown {
   if (!syscall?.startsWith('spawn')) return error;
   // A whole command line in one argument may contain a password.
   const name = quote(program.replace(/\s.*/s, ' …'));
-  if (code !== 'ENOENT')
+
+  if (code !== 'ENOENT') {
     return new CliError(
       `${name} could not be started (${String(code)}). Check that it is executable.`,
       EXIT.notExecutable,
     );
+  }
+
   return new CliError(`The command ${name} was not found. For shell syntax, use: -- sh -c '…'`, EXIT.notFound);
 }

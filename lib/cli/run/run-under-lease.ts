@@ -52,8 +52,10 @@ function stopGroupOnLoss(group: ProcessGroup, lease: Lease, leaseMs: number): ()
     group.signal(graceMs > 0 ? 'SIGTERM' : 'SIGKILL');
     if (graceMs > 0) killTimer = setTimeout(() => group.signal('SIGKILL'), graceMs);
   };
+
   lease.signal.addEventListener('abort', onLost);
   if (lease.signal.aborted) onLost();
+
   return () => {
     clearInterval(sampler);
     clearTimeout(killTimer);

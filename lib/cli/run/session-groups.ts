@@ -12,6 +12,7 @@ export function findOtherGroups(sessionId: number): number[] {
   // The /proc of another PID namespace numbers the processes differently.
   if (ignoreErrors(() => readlinkSync('/proc/self')) !== String(process.pid)) return [];
   const groups = new Set<number>();
+
   for (const pid of readdirSync('/proc').filter((name) => /^\d+$/.test(name))) {
     // The read fails if the process has just exited, or if /proc hides the processes of other users.
     const text = ignoreErrors(() => readFileSync(`/proc/${pid}/stat`, 'utf8'));
@@ -19,5 +20,6 @@ export function findOtherGroups(sessionId: number): number[] {
     const { session, group, hasExited } = parseStat(text);
     if (session === sessionId && group !== sessionId && !hasExited) groups.add(group);
   }
+
   return [...groups];
 }

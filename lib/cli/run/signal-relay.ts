@@ -20,6 +20,7 @@ export class SignalRelay {
   constructor() {
     // Node resets ignored signals at startup, so `nohup` can only be recognised by its redirections.
     const outlivesTerminal = hasTerminal() && !isatty(1) && !isatty(2);
+
     for (const signal of INTERRUPTS) {
       process.on(signal, () => {
         if (signal === 'SIGHUP' && outlivesTerminal && !hasTerminal()) return;
@@ -27,6 +28,7 @@ export class SignalRelay {
         else this.#controller.abort(signal);
       });
     }
+
     process.once('SIGINT', () => process.once('exit', endBySigint));
     // The terminal reports a new window size only to its foreground process group.
     process.on('SIGWINCH', () => this.#forward?.('SIGWINCH'));

@@ -16,18 +16,22 @@ export async function hasOnlyZombies(groupId: number): Promise<boolean> {
 async function listZombies(groupId: number): Promise<string[]> {
   const zombies: string[] = [];
   const names = await readdir('/proc').catch(() => []);
+
   // The group's processes are probably the newest ones.
   for (const pid of names.filter((name) => /^\d+$/.test(name)).sort((a, b) => Number(b) - Number(a))) {
     const stat = await readFile(`/proc/${pid}/stat`, 'utf8').catch((error: unknown) => error as NodeJS.ErrnoException);
+
     if (typeof stat !== 'string') {
       // A process that cannot be read may be a running member, unless it has just disappeared.
       if (stat.code === 'ENOENT' || stat.code === 'ESRCH') continue;
       return [];
     }
+
     const { group, hasExited } = parseStat(stat);
     if (group !== groupId) continue;
     if (!hasExited) return [];
     zombies.push(pid);
   }
+
   return zombies;
 }

@@ -30,12 +30,14 @@ export class BackendCall<T> {
   /** Fails the call if the backend has not replied within `timeoutMs` from now. */
   startTimeout(clock: RequestClock, timeoutMs: number, onTimeout?: () => void): void {
     if (!this.#handlers) return;
+
     const failWithTimeout = (): void => {
       const { backend, operation, key } = this;
       const message = `The lock backend did not respond to the ${operation} request within ${String(timeoutMs)} ms. Check that the backend is reachable. If it is only slow, increase \`operationTimeout\`.`;
       onTimeout?.();
       this.#settle()?.reject(new LockBackendError(message, { key, backend, outcome: 'unknown' }));
     };
+
     this.#timer = clock.startTimeout(timeoutMs, failWithTimeout);
   }
 

@@ -77,18 +77,22 @@ export class BackendClient {
     const reply = this.#send(key, () => this.#checked(() => this.backend.acquire(request)));
     const call = new BackendCall(this.backend.name, 'acquire', key, reply, handlers);
     if (this.backend.hasTimeouts) return;
+
     const startTimeout = (): void => {
       call.startTimeout(this.requestClock, this.timeoutMs, () => {
         const undo = async (lateReply: Hold | Busy): Promise<void> => {
           if (!isBusy(lateReply)) await this.release(key, lateReply, { used: 0 });
           else if (request.joinsQueue) await this.cancelQueueEntry(key, request.owner);
         };
+
         const onLateError = (error: unknown): void => {
           if (isUnsent(error)) handlers.onLateUnsent?.();
         };
+
         void this.background.track(reply.then(undo, onLateError).catch(() => undefined));
       });
     };
+
     if (this.backend.waits && request.mayWait) request.cancellation.onAbort(startTimeout);
     else startTimeout();
   }
@@ -134,10 +138,12 @@ export class BackendClient {
    */
   releaseAt(key: string, hold: Hold, request: ReleaseRequest, at: number, until: number): Promise<void> {
     const attempt = (): Promise<boolean> => this.release(key, hold, request);
+
     const releaseWhenDue = async (): Promise<void> => {
       await this.background.delay(at - this.clock.mono());
       if (!this.background.isClosing()) await attempt().catch(() => this.background.retryUntil(attempt, until));
     };
+
     return this.background.track(releaseWhenDue());
   }
 
@@ -267,6 +273,7 @@ export class BackendClient {
   #send<T>(key: string | undefined, call: () => Promise<T>): Promise<T> {
     // A request to a closed backend would reopen its connections.
     if (this.#closed) return Promise.reject(new LockShutdownError({ key, backend: this.backend.name }));
+
     try {
       // A custom backend may return a plain value instead of a promise.
       // If it uses the application's DataSource, its queries must not join the caller's transaction.

@@ -14,8 +14,10 @@ export type OnWarning = (id: WarningId, message: string, effects?: WarningEffect
 
 /** The result has the backend's findings. The user's function gets no ID, because a logger would print it. */
 export function parseOnWarning(option: ((message: string) => void) | undefined): OnWarning {
-  if (option !== undefined && typeof option !== 'function')
+  if (option !== undefined && typeof option !== 'function') {
     throw new LockOptionsError('onWarning', 'must be a function.');
+  }
+
   const onWarning: OnWarning = (id, message, { records = true, emits = true } = {}) => {
     if (records) getFindings(onWarning).set(id, message);
     if (!emits) return;
@@ -23,5 +25,6 @@ export function parseOnWarning(option: ((message: string) => void) | undefined):
     if (option) option(message);
     else warn(id, message);
   };
+
   return onWarning;
 }

@@ -27,6 +27,7 @@ export class BackgroundWork {
     const untrack = (): void => {
       this.#pending.delete(work);
     };
+
     this.#pending.add(work);
     work.then(untrack, untrack);
     return work;
@@ -36,6 +37,7 @@ export class BackgroundWork {
   async retryUntilClosed<T>(attempt: () => Promise<T>, onFailure: (error: LockError) => void): Promise<T> {
     for (let retry = 0; ; retry++) {
       const isLastAttempt = this.isClosing();
+
       try {
         return await attempt();
       } catch (error) {
@@ -50,8 +52,10 @@ export class BackgroundWork {
   /** Retries an operation that has just failed, until the monotonic time `until`. Shutdown allows one last attempt. */
   async retryUntil(attempt: () => Promise<unknown>, until: number): Promise<void> {
     const isAllowed = (retry: number): boolean => !this.isClosing() && this.clock.mono() + retryDelay(retry) < until;
+
     for (let retry = 0; isAllowed(retry); retry++) {
       await this.delay(retryDelay(retry));
+
       try {
         await attempt();
         return;

@@ -32,8 +32,10 @@ export const CREDENTIALS_RETRY_MS = 200;
 
 /** @throws LockOptionsError if the option is not a function */
 export function parseCredentials(option: unknown): GetCredentials {
-  if (typeof option !== 'function')
+  if (typeof option !== 'function') {
     throw new LockOptionsError('credentials', 'must be a function that returns { username, password }.');
+  }
+
   let pending: Promise<Credentials> | undefined;
   return (operationTimeoutMs) => {
     const timeoutMs = Math.round(TIMEOUT_SHARES.credentials * operationTimeoutMs);
@@ -69,6 +71,7 @@ async function call(getLogin: CredentialsFunction): Promise<Credentials> {
   } catch (error) {
     fail(`threw ${describeThrown(error)}. Check the source of the credentials, and log the details in the function.`);
   }
+
   if (isText(password) && (username === undefined || isText(username))) return { username, password };
   return fail('must return { password } or { username, password }, with strings that are not empty.');
 }

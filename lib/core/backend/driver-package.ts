@@ -48,6 +48,7 @@ export function throwDriverLoadError(cause: unknown, option: string, packages: s
 function readInstalledVersion(name: string): string | undefined {
   const moduleUrl = import.meta.url as string | undefined;
   if (moduleUrl === undefined) return undefined;
+
   try {
     const main = createRequire(moduleUrl).resolve(name);
     const folder = join('node_modules', name);

@@ -69,6 +69,7 @@ export class OutageDetector {
     this.#silentSince = Infinity;
     if (this.#failures.size > 0) this.#forgetFailures(key, at);
     const group = this.#replies[0];
+
     if (group && at - group.firstAt < REPLY_GROUP_MS) {
       group.lastAt = at;
       group.oldestSentAt = Math.min(group.oldestSentAt, sentAt);
@@ -119,6 +120,7 @@ export class OutageDetector {
   /** Forgets the failure of `key`, and those that are too old or too many. */
   #forgetFailures(key: string, at: number): void {
     this.#failures.delete(key);
+
     for (const [oldestKey, failure] of this.#failures) {
       if (at - failure.at < FAILURE_TTL_MS && this.#failures.size < MAX_FAILURES) return;
       this.#failures.delete(oldestKey);

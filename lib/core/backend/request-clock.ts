@@ -60,15 +60,19 @@ export class RequestClock {
       timer.cancel();
       this.#responsive.release();
     };
+
     const check = (now: number): void => {
       const dueAt = startedAt + ms + (this.getBlockedMs(now) - blockedAtStartMs);
+
       if (dueAt > now) {
         timer = this.clock.at(dueAt, check, { afterIo: true });
         return;
       }
+
       cancel();
       onTimeout();
     };
+
     let timer = this.clock.at(startedAt + ms, check, { afterIo: true });
     return { cancel };
   }
@@ -80,8 +84,10 @@ export class RequestClock {
   async repeatIfBlocked<T>(send: () => Promise<T>): Promise<T> {
     const startedAt = this.clock.mono();
     const blockedAtStartMs = this.getBlockedMs(startedAt);
+
     for (let repeats = 0; ; repeats++) {
       const blockedAtSendMs = this.#beginRequest(this.clock.mono());
+
       try {
         return await send();
       } catch (error) {

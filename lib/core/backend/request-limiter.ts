@@ -56,6 +56,7 @@ export class RequestLimiter {
   async run<T>(send: () => Promise<T>, options?: WaitOptions): Promise<T> {
     if (this.isFull) await this.waitToEnter(options);
     else this.enter();
+
     try {
       return await send();
     } finally {
@@ -76,19 +77,23 @@ export class RequestLimiter {
         queue.remove(request);
         signal?.removeEventListener('abort', onAbort);
       };
+
       const onAbort = (): void => {
         endWait();
         reject(signal?.reason as Error);
       };
+
       const start = (): void => {
         endWait();
         this.enter();
         resolve();
       };
+
       const fail = (cause: LockBackendError): void => {
         endWait();
         reject(createOverdueError?.(cause) ?? cause);
       };
+
       const request: WaitingRequest = { previous: undefined, next: undefined, since: this.clock.mono(), start, fail };
       queue.push(request);
       signal?.addEventListener('abort', onAbort);
@@ -105,6 +110,7 @@ export class RequestLimiter {
   /** Fails the requests that have waited for at least `waitedMs`. */
   rejectOverdue(waitedMs: number, cause: LockBackendError): void {
     const latestSince = this.clock.mono() - waitedMs;
+
     for (const queue of this.#queues) {
       while (queue.head && queue.head.since <= latestSince) queue.head.fail(cause);
     }

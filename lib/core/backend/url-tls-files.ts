@@ -13,13 +13,17 @@ export const TLS_FILE_PARAMETERS: readonly string[] = Object.keys(OPTIONS_BY_PAR
  * @throws LockOptionsError if a file is unreadable or not in PEM format, or if `sslcert` or `sslkey` is set alone
  */
 export function readUrlTlsFiles(query: URLSearchParams): ConnectionOptions {
-  if (query.has('sslcert') !== query.has('sslkey'))
+  if (query.has('sslcert') !== query.has('sslkey')) {
     throw new LockOptionsError('url', 'must have both `sslcert` and `sslkey`, or neither. The CA is `sslrootcert`.');
+  }
+
   const files: ConnectionOptions = {};
+
   for (const [parameter, option] of Object.entries(OPTIONS_BY_PARAMETER)) {
     const path = query.get(parameter);
     if (path !== null) files[option] = readPemFile(parameter, path);
   }
+
   return files;
 }
 

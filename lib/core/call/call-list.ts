@@ -42,13 +42,18 @@ export class CallList {
     let hasTimedOut = false;
     const findAwaited = (): Call[] =>
       [...this.#calls].filter((call) => (hasTimedOut ? call.isStopped : isAwaited(call)));
+
     const stop = (): void => {
       this.#stop(findAwaited());
       hasTimedOut = true;
     };
+
     const timer = this.context.clock.setTimer(stop, timeoutMs, true);
-    for (let calls = findAwaited(); calls.length > 0; calls = findAwaited())
+
+    for (let calls = findAwaited(); calls.length > 0; calls = findAwaited()) {
       await Promise.all(calls.map((call) => call.waitForEnd()));
+    }
+
     timer.cancel();
   }
 
@@ -57,10 +62,12 @@ export class CallList {
     for (const call of calls) call.isStopped = true;
     const leases = calls.flatMap((call) => call.leases);
     const revokedKeys = new Set(leases.filter(({ blocksKey }) => blocksKey).map(({ storeKey }) => storeKey));
+
     for (const queue of this.queues.values()) {
       const error = new LockShutdownError({ key: queue.storeKey, backend: this.context.backend.name });
       queue.rejectWaiters(error, (call) => call.isStopped || revokedKeys.has(queue.storeKey));
     }
+
     for (const lease of leases) lease.revoke('shutdown');
     for (const call of calls) call.endExtension();
   }

@@ -41,6 +41,7 @@ export class CallRunner {
     try {
       const lingering = this.#waitForLingering(keys, settings);
       if (lingering) await lingering;
+
       for (let attempt = 1; ; attempt++) {
         leases = isKeyList(keys)
           ? await this.acquirer.acquireAll(call, keys, work)
@@ -54,11 +55,13 @@ export class CallRunner {
         call.onGranted([]);
         return undefined;
       }
+
       const error = this.acquirer.explainRefusal(call, keys, cause);
       call.onRefused(error);
       if (!work) throw error;
       return await handleRefusal(error, settings);
     }
+
     call.onGranted(leases);
     this.onGranted(leases);
     const held = toLeaseOrSet(keys, leases);
@@ -76,6 +79,7 @@ export class CallRunner {
       await release(leases, settings);
       throw error;
     }
+
     checkResult(result, leases, work);
     const lost = await release(leases, settings);
     if (lost && settings.onLost === 'throw') throw createLostError(lost, result);

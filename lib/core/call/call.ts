@@ -63,6 +63,7 @@ export class Call implements Caller, FifoEntry<Call> {
   /** Runs `attempt` as a trial, which waits for a reply until the monotonic time `until`. */
   async tryOnce<T>(until: number, attempt: () => Promise<T>): Promise<T> {
     this.trialUntil = until;
+
     try {
       return await attempt();
     } finally {

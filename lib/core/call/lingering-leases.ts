@@ -56,6 +56,7 @@ export function startLingering(leases: readonly InternalLease[]): () => void {
       calls?.delete(lingering);
       if (calls?.size === 0) lingeringCalls.delete(lookup);
     }
+
     resolveLingering();
   };
 }

@@ -48,12 +48,14 @@ export class PublisherWait {
     call.settings = { ...settings, signal: wait.signal };
     call.awaitedLease = publisher;
     void watchForDeadlock(call.held, publisher, wait);
+
     try {
       if (keys.length > 1) {
         // The handler takes none of its other keys during this wait, because the publisher may still need them.
         const queue = this.queues.getOrCreate(publisher.storeKey, settings);
         await (await queue.enqueue(publisher.key, call)).releaseUnused();
       }
+
       return await acquire();
     } catch (error) {
       const isDeadlock = error instanceof LockAbortedError && !settings.signal?.aborted;
@@ -65,6 +67,7 @@ export class PublisherWait {
       wait.abort('The wait has ended.');
       call.settings = settings;
     }
+
     const canJoin = findInheritedLease(this.locker, publisher.storeKey) !== undefined;
     if (canJoin) warnAboutJoin(settings, publisher, callback);
     call.settings = { ...settings, reentrant: true };
@@ -99,10 +102,13 @@ async function watchForDeadlock(
   wait: AbortController,
 ): Promise<void> {
   const { signal } = wait;
+
   while (held && !signal.aborted) {
     await sleep(DEADLOCK_CHECK_MS, { clock: publisher.context.clock, signal });
-    if (publisher.isJoinable && isBlocking(held, publisher))
+
+    if (publisher.isJoinable && isBlocking(held, publisher)) {
       wait.abort('The handler and its publisher are deadlocked.');
+    }
   }
 }
 

@@ -49,9 +49,11 @@ export class RecipeCalls {
         if (!(error instanceof LockBusyError)) throw error;
         remainingMs = error.remainingMs ?? settings.leaseMs;
       }
+
       call.restartWait();
       const storeKey = toStoreKey(settings.namespace, key);
       const holder = new HolderWatch(this.context, storeKey, settings.leaseMs, call.since + remainingMs);
+
       try {
         return await this.acquirer.joinOrEnqueue(call, key);
       } finally {
@@ -71,6 +73,7 @@ export class RecipeCalls {
       call.onRefused(error);
       throw error;
     }
+
     call.onGranted([lease]);
     return lease;
   }

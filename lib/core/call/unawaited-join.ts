@@ -70,6 +70,7 @@ export class UnawaitedJoinDetector {
         `The lease on ${quote(joined.storeKey)} was joined by ${describeCaller(joined.settings)}, but its holder does not seem to wait for that call, so both may run at the same time. If the holder does wait, set \`reentrant: true\` on the nested call: a decorator such as @Transactional(), or a compiler target below ES2017, can hide an \`await\` from this check. Otherwise start the call inside detached(), or set \`reentrant: false\`, to make it wait for the lock.`,
       );
     };
+
     // V8 stops at a promise with several consumers, so `result` must have only one.
     return Promise.race([checkAtEnd(result, check), checkAfterIteration(check)]);
   }

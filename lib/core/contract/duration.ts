@@ -37,9 +37,13 @@ const UNIT_PATTERN = /[a-z]/i;
  */
 export function parseDuration(option: string, value: unknown, bounds: DurationBounds = {}): number {
   const { min = 0, max = Number.MAX_SAFE_INTEGER } = bounds;
-  if (typeof value === 'string' && value.length > 100)
+
+  if (typeof value === 'string' && value.length > 100) {
     throw new LockOptionsError(option, 'is not a valid duration: it has more than 100 characters.');
+  }
+
   const parsed = typeof value === 'string' ? parseText(value) : value;
+
   if (typeof parsed !== 'number' || !Number.isFinite(parsed)) {
     const isAccepted = (text: string): boolean => parseText(text) >= min && parseText(text) <= max;
     const problem = typeof value === 'string' ? describeInvalidDuration(value, isAccepted) : undefined;
@@ -48,12 +52,14 @@ export function parseDuration(option: string, value: unknown, bounds: DurationBo
       problem ?? `must be a number of milliseconds or a string with a unit such as '2s', got ${formatValue(value)}.`,
     );
   }
+
   if (parsed < min || parsed > max) {
     const range =
       parsed < min && bounds.max === undefined ? `at least ${ms(min)}` : `between ${ms(min)} and ${ms(max)}`;
     const hint = typeof value === 'number' && value > 0 && value < min ? explainMilliseconds(value, min, max) : '';
     throw new LockOptionsError(option, `must be ${range}, got ${formatValue(value)}.${hint}`);
   }
+
   return parsed;
 }
 

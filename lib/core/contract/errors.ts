@@ -348,6 +348,7 @@ const ERROR_CLASSES = {
   LockShutdownError,
   StaleTokenError,
 };
+
 for (const [name, type] of Object.entries(ERROR_CLASSES)) {
   // Set on the prototype so that V8 uses it in the first line of the stack. Taken from an object key so that it
   // survives minification.

@@ -17,17 +17,24 @@ const CONTROL_CHARACTER = /\p{Cc}/u;
  * surrogates
  */
 export function toStoreKey(namespace: string, key: unknown): string {
-  if (typeof key !== 'string')
+  if (typeof key !== 'string') {
     throw new LockKeyError(`A key must be a string, got ${key === null ? 'null' : typeof key}.`);
+  }
+
   if (key === '') throw new LockKeyError('A key must not be empty.');
   const storeKey = namespace === '' ? key : `${namespace}:${key}`;
   // A UTF-16 code unit takes at most three bytes in UTF-8, so most keys need no byte count.
   if (storeKey.length * 3 > MAX_KEY_BYTES && Buffer.byteLength(storeKey) > MAX_KEY_BYTES) throw createKeyLengthError();
-  if (CONTROL_CHARACTER.test(key))
+
+  if (CONTROL_CHARACTER.test(key)) {
     throw new LockKeyError('A key must not contain control characters.', { key: JSON.stringify(key) });
+  }
+
   // UTF-8 encodes every lone surrogate as U+FFFD, so two different keys would map to the same lock.
-  if (!key.isWellFormed())
+  if (!key.isWellFormed()) {
     throw new LockKeyError('A key must be well-formed Unicode: it contains half a surrogate pair.');
+  }
+
   return storeKey;
 }
 

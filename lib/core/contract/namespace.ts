@@ -15,11 +15,13 @@ export function parseNamespace(value: unknown): string {
   }
 
   const missing = MISSING_VALUE.exec(value);
+
   if (missing) {
     warnOnce(
       'key-namespace-missing-value',
       `The namespace '${value}' contains \`${missing[0]}\`, so a variable is probably not set. Stop all instances before you set it, because two namespaces share no locks. Finished once() tasks run again in a new namespace.`,
     );
   }
+
   return value;
 }

@@ -74,15 +74,20 @@ export function prepare(options: unknown, defaults: Settings = DEFAULT_SETTINGS)
   if (prepared.has(options)) return options as Settings;
   const parsed = parseOptions(options, OPTION_PARSERS);
   if (parsed === undefined) return defaults;
-  if (parsed.permits !== undefined && parsed.mode === 'exclusive')
+
+  if (parsed.permits !== undefined && parsed.mode === 'exclusive') {
     throw new LockOptionsError(
       'permits',
       "allows several concurrent holders, so it cannot be combined with `mode: 'exclusive'`. Remove one of the two.",
     );
+  }
+
   const settings: Settings = { ...defaults, ...parsed, ...(parsed.permits === undefined ? {} : { mode: 'shared' }) };
+
   if (settings.minHoldMs > settings.maxHoldMs) {
     throw new LockOptionsError('minHold', 'must not be longer than `maxHold`.');
   }
+
   return settings;
 }
 
@@ -109,6 +114,7 @@ function parseOptions(
     const value: unknown = (options as Record<string, unknown>)[name];
     if (value !== undefined) parsed = Object.assign(parsed ?? {}, parsers[name]?.(value));
   }
+
   return parsed;
 }
 
@@ -119,9 +125,11 @@ const HAND_OVER_PARSERS: Readonly<Record<keyof HandOver, OptionParser>> = {
 
 function parseHandOver(value: unknown): Partial<Settings> {
   if (value === false) return { turns: 1, handOverMs: 0 };
+
   if (typeof value === 'object' && value !== null) {
     return parseOptions(value, HAND_OVER_PARSERS, 'handOver') ?? {};
   }
+
   throw new LockOptionsError('handOver', 'must be `false` or an object with `turns` and `time`.');
 }
 

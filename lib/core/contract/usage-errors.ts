@@ -31,11 +31,13 @@ export function createMissingLeaseError(
 ): LockUsageError {
   let advice = 'Call it inside a @Locked method or a using() callback, in the same async context.';
   if (held.length > 0) advice = 'Pass one of the keys that the call has locked.';
+
   if (held.some((heldKey) => /%[\dA-F]{2}/.test(heldKey))) {
     advice +=
       ' A key template escapes characters such as `:` in its values, so its key differs from one that you build by hand.' +
       ' Build the key with formatKey, or use currentLeases().';
   }
+
   return new LockUsageError(`${caller} found no lease${key === undefined ? '' : ' on this key'}. ${advice}`, {
     key,
     held,

@@ -73,14 +73,17 @@ export class EscapingCheck {
     let otherKeys: Iterable<string> = keys;
     if (allSpellings.length > 0) {
       const [all, others] = [new Set(keys), new Set(keys)];
+
       for (const spellings of allSpellings) {
         const { escaped, unescaped } = spellings;
         this.#onEscaped(spellings, namespace, !all.has(unescaped) && !isHeld(unescaped, namespace, holds));
         others.delete(escaped);
         others.delete(unescaped);
       }
+
       otherKeys = others;
     }
+
     for (const key of otherKeys) this.#onUnescaped(key, namespace, holds);
   }
 
@@ -100,8 +103,10 @@ export class EscapingCheck {
     if (previous?.wasAlone) return;
     this.#watched.set(unescaped, byNamespace.set(namespace, { ...spellings, wasAlone: isAlone }));
     if (!previous && ++this.#watchedCount > MAX_REMEMBERED_KEYS) this.#forgetOldest();
-    if (isAlone && this.#recentKeys.some((key, i) => key === unescaped && this.#recentNamespaces[i] === namespace))
+
+    if (isAlone && this.#recentKeys.some((key, i) => key === unescaped && this.#recentNamespaces[i] === namespace)) {
       report(spellings);
+    }
   }
 
   #forgetOldest(): void {
@@ -122,10 +127,12 @@ function isHeld(key: string, namespace: string, holds: Holds | undefined): boole
 /** Returns `undefined` unless `key` has an escaped value. */
 function findSpellings(key: string): Spellings | undefined {
   if (!key.includes('%')) return undefined;
+
   for (const format of KeyFormat.listUsed()) {
     const unescaped = format.unescape(key);
     if (unescaped !== undefined && unescaped !== key) return { escaped: key, unescaped, format };
   }
+
   return undefined;
 }
 

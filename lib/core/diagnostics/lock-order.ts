@@ -72,6 +72,7 @@ export class LockOrderChecker {
     const signature = [...held.map(({ id }) => id), '', ...awaited.map(({ id }) => id)].join('\n');
     if (this.#calls.has(signature)) return;
     const call = { steps, held, awaited, label, site: new CallSite() };
+
     for (const first of steps.values()) {
       for (const earlier of first.checker.#callsByAwaitedKey.get(first.key) ?? []) {
         // Key lists are always acquired in the same order, so a conflict requires that one of the two calls already
@@ -85,19 +86,23 @@ export class LockOrderChecker {
         warnOnce('reentrancy-lock-order', error.message);
       }
     }
+
     if (!onlyWarns) this.#record(signature, call);
   }
 
   #createSteps(keys: readonly string[], heldLocks: readonly HeldLock[], mode: LockMode): Map<string, Step> {
     const steps = new Map<string, Step>();
+
     const add = (step: Omit<Step, 'id'>): void => {
       const id = `${step.checker.id} ${step.key}`;
       // A lock that is already held is re-entered without waiting, so only its first occurrence counts.
       if (!steps.has(id)) steps.set(id, { ...step, id });
     };
+
     for (const { storeKey: key, isLive, context, mode: heldMode } of heldLocks) {
       if (isLive && context.order) add({ key, position: 0, mode: heldMode, checker: context.order });
     }
+
     for (const [i, key] of keys.entries()) add({ key, position: i + 1, mode, checker: this });
     return steps;
   }
@@ -105,10 +110,12 @@ export class LockOrderChecker {
   #record(signature: string, call: Call): void {
     this.#calls.set(signature, call);
     this.#keyCount += call.steps.size;
+
     for (const { key } of call.awaited) {
       const calls = this.#callsByAwaitedKey.get(key) ?? new Set();
       this.#callsByAwaitedKey.set(key, calls.add(call));
     }
+
     for (const [oldestSignature, oldestCall] of this.#calls) {
       if (this.#keyCount <= MAX_RECORDED_KEYS) return;
       this.#evict(oldestSignature, oldestCall);
@@ -118,6 +125,7 @@ export class LockOrderChecker {
   #evict(signature: string, call: Call): void {
     this.#calls.delete(signature);
     this.#keyCount -= call.steps.size;
+
     for (const { key } of call.awaited) {
       const calls = this.#callsByAwaitedKey.get(key);
       calls?.delete(call);
@@ -136,8 +144,16 @@ function isHeld({ position }: Step): boolean {
  */
 function canDeadlock(call: Call, earlier: Call, first: string, second: string): boolean {
   const [callStep, earlierStep] = [call.steps.get(second), earlier.steps.get(first)];
-  if (!callStep || !earlierStep || !isHeldBefore(callStep, call, first) || !isHeldBefore(earlierStep, earlier, second))
+
+  if (
+    !callStep ||
+    !earlierStep ||
+    !isHeldBefore(callStep, call, first) ||
+    !isHeldBefore(earlierStep, earlier, second)
+  ) {
     return false;
+  }
+
   // The calls cannot overlap if both already hold the same third lock, unless both hold it in shared mode.
   return ![...call.steps.values()].some(({ id, mode }) => {
     const isShared = mode === 'shared' && earlier.steps.get(id)?.mode === 'shared';

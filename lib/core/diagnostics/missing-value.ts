@@ -12,6 +12,7 @@ const MISSING_VALUE = /(?<![a-z\d])(?:undefined|NaN|Invalid Date)(?![a-z\d])|(?<
  */
 export function warnAboutMissingValues(keys: unknown): void {
   warnAboutUnfilledTemplates(keys);
+
   for (const key of Array.isArray(keys) ? (keys as unknown[]) : [keys]) {
     const match = typeof key === 'string' && key.length <= MAX_KEY_BYTES && MISSING_VALUE.exec(key);
     if (!match) continue;

@@ -64,6 +64,7 @@ export class ObservedCall {
     observers: readonly LockerObserver[],
   ) {
     this.#startedAt = clock.mono() - (settings.queuedMs ?? 0);
+
     for (const observer of observers) {
       this.#guard(() => {
         const callObserver = observer.onCall(source, settings);
@@ -83,6 +84,7 @@ export class ObservedCall {
     this.#grantedAt = this.clock.mono();
     this.#openLeases = ownLeases.length;
     this.#notify((observer) => observer.onHoldStarted?.(ownLeases.map(({ token }) => token)));
+
     for (const lease of ownLeases) {
       // The lease may have been lost before it reached the caller.
       if (lease.lostReason) this.onLeaseLost(lease.lostReason);
@@ -97,6 +99,7 @@ export class ObservedCall {
       const inner = run;
       run = () => (observer.runWork ? observer.runWork(inner) : inner());
     }
+
     try {
       return await (run() as T);
     } catch (error) {

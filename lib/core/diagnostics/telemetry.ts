@@ -19,6 +19,7 @@ export class Telemetry {
   /** @returns a function that removes the observer. Calls that have already started are still reported to it */
   addObserver(observer: LockerObserver): () => void {
     this.#observers = [...this.#observers, observer];
+
     return () => {
       this.#observers = this.#observers.filter((other) => other !== observer);
     };

@@ -50,6 +50,7 @@ export function formatKey(literals: TemplateStringsArray, ...values: readonly Ke
       'formatKey is a tag for template literals, so it takes no parentheses. Write formatKey`order:${id}`.',
     );
   }
+
   let format = formats.get(literals);
   if (!format) formats.set(literals, (format = createFormat(literals)));
   return format.build(values.map((value, index) => readValue(value, String(index + 1), format)));
@@ -59,14 +60,22 @@ export function formatKey(literals: TemplateStringsArray, ...values: readonly Ke
 function createFormat(literals: readonly (string | undefined)[]): KeyFormat {
   const createError = (problem: string): LockUsageError =>
     new LockUsageError(`The text ${JSON.stringify(literals.join('${…}'))} of formatKey ${problem}`);
-  if (!literals.every((literal) => literal !== undefined))
+
+  if (!literals.every((literal) => literal !== undefined)) {
     throw createError('has an invalid escape sequence. Write a backslash as \\\\.');
+  }
+
   const text = literals.join(' ');
   if (text === '') throw createError('is empty. Name the resource to lock, for example formatKey`order:${id}`.');
-  if (INVALID_KEY_CHARACTER.test(text))
+
+  if (INVALID_KEY_CHARACTER.test(text)) {
     throw createError('contains a control character or an unpaired surrogate. Remove it.');
-  if (/[<>]|\$\{/.test(text))
+  }
+
+  if (/[<>]|\$\{/.test(text)) {
     throw createError('has `<`, `>` or `${` as fixed text. Insert a value as in formatKey`order:${id}`.');
+  }
+
   return new KeyFormat(literals, createError);
 }
 
@@ -82,6 +91,7 @@ function readValue(value: unknown, position: string, format: KeyFormat): string 
     // A getter or Proxy threw.
     throw createUsageError('could not be read.', error);
   }
+
   const warning = checkUuidCase(part, `part ${position}`, subject);
   if (warning !== undefined) warnOnce('key-spelling', warning, subject());
   return part;

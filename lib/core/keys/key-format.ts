@@ -28,6 +28,7 @@ export class KeyFormat {
       this.#isUsed = true;
       if (usedFormats.size < MAX_USED_FORMATS) usedFormats.set(this.literals.join('\0'), this);
     }
+
     return this.#join(parts, this.#encode);
   }
 

@@ -26,18 +26,23 @@ export function toKeyPart(
 ): string {
   const value = isCodeOnlyValue(input) ? (formatId(Object(input) as object) ?? input) : input;
   const type = describeType(value);
+
   if (!['string', 'number', 'bigint', 'boolean'].includes(type)) {
     const problem = `must be a non-empty string, a finite number, a bigint or a boolean, but was ${type}.`;
     if (isCodeOnlyValue(value)) throw createUsageError(`${problem} ${advice.forInstance}`);
     if (isSerializedLong(value)) throw new LockKeyError(`Key part ${name} ${problem} ${SERIALIZED_LONG_ADVICE}`);
     throw new LockKeyError(`Key part ${name} ${problem}${Array.isArray(value) ? ` ${advice.forArray}` : ''}`);
   }
+
   // The length is checked first, because converting or escaping a huge value would block the event loop.
   if (typeof value === 'bigint' && (value >= BIGINT_LIMIT || value <= -BIGINT_LIMIT)) throw createKeyLengthError();
   const part = String(value);
   if (part.length > MAX_KEY_BYTES) throw createKeyLengthError();
-  if (INVALID_KEY_CHARACTER.test(part))
+
+  if (INVALID_KEY_CHARACTER.test(part)) {
     throw new LockKeyError(`Key part ${name} must not contain a control character or an unpaired surrogate.`);
+  }
+
   return part;
 }
 

@@ -55,10 +55,12 @@ export class AdmissionWait {
   /** @param cause the failure of another request, if that ends the wait */
   createError(cause?: LockBackendError): LockBackendError {
     const context = { key: this.storeKey, backend: this.context.backend.name, transient: true };
+
     if (cause) {
       const message = `The request for the lock was not sent, because earlier requests have failed. ${cause.message}`;
       return new LockBackendError(message, { ...context, cause, outcome: 'not-applied' });
     }
+
     const message =
       'The lock backend did not get to this call in time, because it is unreachable or this process requests more keys than it can serve. The key may be free. Check the backend, lock fewer keys at once, or increase `wait`.';
     return new LockBackendError(message, { ...context, outcome: this.phase === 'waiting' ? 'not-applied' : 'unknown' });

@@ -84,6 +84,7 @@ export class KeyRequests {
     const { outages, backend } = this.context;
     const wasSeenHeld = this.#lastSeenAt >= since;
     const outage = outages.findOutage(this.storeKey, this.#unansweredSince, wasSeenHeld, now);
+
     if (outage) {
       const message =
         'The lock backend did not respond before the `wait` timeout. Check that the backend is reachable.';
@@ -94,6 +95,7 @@ export class KeyRequests {
         outcome: 'unknown',
       });
     }
+
     const timeout = createTimeout();
     if (!wasSeenHeld && !wasSeenBusy) unansweredTimeouts.add(timeout);
     return timeout;

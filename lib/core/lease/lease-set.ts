@@ -75,10 +75,12 @@ export class LeaseSet implements AsyncDisposable {
 
 function combineSignals(leases: readonly (Lease & { forwardAbort?(target: AbortController): void })[]): AbortSignal {
   const controller = new AbortController();
+
   for (const lease of leases) {
     if (lease.forwardAbort) lease.forwardAbort(controller);
     else forwardAbort(lease.signal, controller);
   }
+
   return controller.signal;
 }
 
@@ -101,6 +103,7 @@ const representatives = new WeakMap<Lease, Lease>();
 export function representAll(lease: Lease, callLeases: readonly Lease[]): Lease {
   if (callLeases.length === 1) return lease;
   const getLeases = (): Lease[] => callLeases.filter((other) => other === lease || other.state !== 'released');
+
   const get = (_: Lease, name: string | symbol): unknown => {
     if (name === REPRESENTED_LEASES) return getLeases();
     if (name === 'assertHeld') return () => new LeaseSet(getLeases()).assertHeld();
@@ -108,6 +111,7 @@ export function representAll(lease: Lease, callLeases: readonly Lease[]): Lease 
     // The methods read private fields, which a Proxy does not have.
     return typeof member === 'function' && name !== 'constructor' ? member.bind(lease) : member;
   };
+
   const view = representatives.get(lease) ?? new Proxy(lease, { get });
   representatives.set(lease, view);
   return view;

@@ -22,11 +22,13 @@ export function findLostLease(locker: object, storeKey: string, settings: Settin
   const lost = (reentrant ? searchScopes : searchHeld)((scope) => {
     const lease = scope.locker === locker ? findByKey(scope.leases, 'storeKey', storeKey) : undefined;
     if (!lease || isFollowUpOf(scope)) return undefined;
+
     if (lease.holderState === 'running') {
       if (lease.detectLoss()) return lease;
       // `false` ends the search. Otherwise each level of a recursion would read the clocks for all levels above it.
       return mayJoin(scope, lease) ? false : undefined;
     }
+
     // The loss of any key has stopped the call, and so has released this one too.
     return isAbandoned(lease, { storeKey, settings }) ? scope.leases.find(({ lostReason }) => lostReason) : undefined;
   });

@@ -42,8 +42,10 @@ export class ReentrantCalls {
 
   /** Resolves when it is the call's turn. The caller must then call `markRunning` or `leave`. */
   async enter(key: string, call: Caller): Promise<void> {
-    if (call.triesOnce && !this.allowsConcurrency && !this.isIdle)
+    if (call.triesOnce && !this.allowsConcurrency && !this.isIdle) {
       throw this.#waiters.errors.createBusyError(call, call.since);
+    }
+
     const waiter = this.#waiters.enqueue(key, call);
     this.#startNext();
     await waiter.promise;
@@ -77,11 +79,13 @@ export class ReentrantCalls {
   /** Lists these calls and those nested in them. It is a loop, because calls can nest deeper than the stack allows. */
   #listLevels(): ReentrantCalls[] {
     const levels: ReentrantCalls[] = [this];
+
     for (const calls of levels) {
       for (const lease of calls.#running) {
         if (lease.hasReentrantCalls) levels.push(lease.reentrantCalls);
       }
     }
+
     return levels;
   }
 
@@ -92,6 +96,7 @@ export class ReentrantCalls {
       this.#startingCount++;
       next.resolve();
     }
+
     if (this.isIdle) for (const resolve of this.#idleCallbacks.splice(0)) resolve();
   }
 }

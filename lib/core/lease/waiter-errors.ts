@@ -28,9 +28,11 @@ export class WaiterErrors {
     if (isStopped) return this.createShutdownError();
 
     const { counts, quota } = this.context;
+
     if (waitingForKey >= quota.waitingPerKey) {
       return new LockQuotaError('callers waiting for this key', quota.waitingPerKey, this.#errorContext);
     }
+
     if (counts.waiting >= quota.waiting) {
       return new LockQuotaError('callers waiting for locks', quota.waiting, this.#errorContext);
     }

@@ -274,6 +274,7 @@ export class WaiterList<Granted> {
 
   #onTimer(now: number): void {
     const { client, clock } = this.context;
+
     if (client.admission && this.requests.admissionWait) {
       this.#clearTimer();
       client.admission.paceExpiry(() => this.#rejectTimedOut(clock.mono()));
@@ -288,6 +289,7 @@ export class WaiterList<Granted> {
     let hasRejected = false;
     for (const waiter of [...this.#waiters]) {
       const hardDeadline = this.#getHardDeadline(waiter);
+
       if (hardDeadline > now) {
         this.#scheduleTimer(hardDeadline);
       } else {

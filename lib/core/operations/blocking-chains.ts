@@ -21,16 +21,19 @@ export function findBlockingChains(locks: Locks, keys: ReadonlySet<string>): Blo
   const visited = new Set<string>();
   const chains: BlockingChain[] = [];
   const cycles = new Map<string, BlockingChain>();
+
   for (const start of starts) {
     if (visited.has(start)) continue;
     const { links, cycleStart } = follow(start, steps);
     for (const { key } of links) visited.add(key);
     if (!links.some(({ key }) => keys.has(key))) continue;
     const cycle = links.slice(cycleStart ?? links.length);
+
     if (cycleStart === undefined || !cycle.every(({ key }) => stuck.has(key))) {
       if (links.length > 1) chains.push({ links, isCycle: false });
       continue;
     }
+
     const cycleName = cycle
       .map(({ key }) => key)
       .sort()
@@ -38,6 +41,7 @@ export function findBlockingChains(locks: Locks, keys: ReadonlySet<string>): Blo
     if (!cycles.has(cycleName)) cycles.set(cycleName, { links: cycle, isCycle: true });
     if (cycleStart > 0) chains.push({ links: links.slice(0, cycleStart + 1), isCycle: false });
   }
+
   return [...cycles.values(), ...chains];
 }
 
@@ -48,6 +52,7 @@ export function findWaitPath(
   getAwaitedKeys: (key: string) => readonly string[],
 ): string[] | undefined {
   const paths = new Map([[start, [start]]]);
+
   // The loop also visits the paths that it adds.
   for (const [key, path] of paths) {
     for (const next of getAwaitedKeys(key)) {
@@ -55,6 +60,7 @@ export function findWaitPath(
       if (!paths.has(next)) paths.set(next, [...path, next]);
     }
   }
+
   return undefined;
 }
 
@@ -67,12 +73,14 @@ interface Step {
 function follow(start: string, steps: ReadonlyMap<string, Step>): { links: BlockingLink[]; cycleStart?: number } {
   const links: BlockingLink[] = [];
   const positions = new Map<string, number>();
+
   for (let key: string | undefined = start; key !== undefined; key = steps.get(key)?.nextKey) {
     const cycleStart = positions.get(key);
     if (cycleStart !== undefined) return { links, cycleStart };
     positions.set(key, links.length);
     links.push({ key, holder: steps.get(key)?.holder });
   }
+
   return { links };
 }
 
@@ -82,6 +90,7 @@ function chooseStep({ holders }: LockInfo, stuck: ReadonlySet<string>): Step {
     const nextKey = holder.waitsFor.find((key) => stuck.has(key));
     if (nextKey !== undefined) return { holder, nextKey };
   }
+
   const holder = holders.find(({ waitsFor }) => waitsFor.length > 0) ?? holders[0];
   return { holder, nextKey: holder?.waitsFor[0] };
 }
@@ -94,9 +103,11 @@ function findStuckKeys(locks: Locks): Set<string> {
     holders.some(({ permits }) => permits !== undefined)
       ? unknownHolders === 0 && holders.every(isHolderStuck)
       : holders.some(isHolderStuck);
+
   for (let size = Infinity; stuck.size < size;) {
     size = stuck.size;
     for (const lock of locks.values()) if (!isKeyStuck(lock)) stuck.delete(lock.key);
   }
+
   return stuck;
 }

@@ -12,15 +12,19 @@ const MAX_OTHER_KEYS = 8;
  */
 export function numberCalls(leases: readonly HeldLease[]): Map<HeldLease, number> {
   const groupsByCall = new Map<object | undefined, HeldLease[]>();
+
   for (const lease of leases) {
     // The calls that a leader starts are unrelated to each other.
     if (lease.settings.role === 'leader') continue;
     let group = groupsByCall.get(lease.call);
-    for (let scope = lease.call.held; scope && !group; scope = scope.outer)
+    for (let scope = lease.call.held; scope && !group; scope = scope.outer) {
       group = groupsByCall.get(scope.leases[0]?.call);
+    }
+
     (group ??= []).push(lease);
     groupsByCall.set(lease.call, group);
   }
+
   const groups = [...new Set(groupsByCall.values())].filter((group) => group.length > 1);
   return new Map(groups.flatMap((group, number) => group.map((lease) => [lease, number] as const)));
 }
@@ -29,9 +33,11 @@ export function numberCalls(leases: readonly HeldLease[]): Map<HeldLease, number
 export function findOtherKeys({ key, call }: ReportedHolder, holders: readonly ReportedHolder[]): string[] | undefined {
   if (call === undefined) return undefined;
   const keys = new Set<string>();
+
   for (const other of holders) {
     if (other.call === call && other.key !== key && other.revoke === undefined) keys.add(other.key);
     if (keys.size === MAX_OTHER_KEYS) break;
   }
+
   return keys.size > 0 ? [...keys] : undefined;
 }

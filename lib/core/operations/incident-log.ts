@@ -95,6 +95,7 @@ export class IncidentLog {
   /** Warns about each lease that has been held for longer than its `warnAfter` option, and again every hour. */
   logLongHolds(leases: readonly HeldLease[]): void {
     const now = this.clock.mono();
+
     for (const lease of leases) {
       const { warnAfterMs = DEFAULT_WARN_AFTER_MS, role } = lease.settings;
       if (now - lease.grantedAt < warnAfterMs || role === 'leader' || !lease.isLive) continue;

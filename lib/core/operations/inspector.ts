@@ -61,14 +61,19 @@ export class Inspector {
   /** @param isOptional whether to do without the heartbeats if reading them would add to a burst of reads */
   async readSnapshot({ isOptional = false } = {}): Promise<Snapshot> {
     const { heartbeats, now, gaps, error } = await this.#readHeartbeats(isOptional);
+
     for (const { omitted, host, pid } of heartbeats.map(({ record }) => record)) {
       if (omitted === 0) continue;
       const message = `The heartbeat of ${quote(host)}, pid ${String(pid)}, has no room for its ${String(omitted)} newest locks and waits.`;
       gaps.push({ code: 'omitted', message });
     }
+
     const problem = error === undefined ? this.getReportingProblem() : undefined;
-    if (problem !== undefined)
+
+    if (problem !== undefined) {
       gaps.push({ code: 'notReporting', message: `Other processes cannot see the locks of this process. ${problem}` });
+    }
+
     const own = { record: this.local.createRecord(now), readAt: now };
     return { byKey: groupByKey([...heartbeats, own]), heartbeats, now, gaps, error };
   }
@@ -82,10 +87,14 @@ export class Inspector {
       error,
     });
     if (!marks) return localOnly(`The backend '${name}' cannot store heartbeats.`);
+
     try {
       const all = await this.slots.readAll(isOptional);
-      if (!all)
+
+      if (!all) {
         return localOnly('The heartbeats were just read for another timeout. Use inspect() to find the holder.');
+      }
+
       const { heartbeats, unreadable, now } = all;
       const message = `${String(unreadable)} heartbeats are invalid, or come from a newer release.`;
       return {
@@ -117,6 +126,7 @@ export class Inspector {
     const holds = new Map<string, readonly StoredHold[]>();
     const { backend } = this.client;
     if (!backend.inspect) return { holds, problem: `The backend '${backend.name}' cannot read a lock.` };
+
     try {
       await mapConcurrently(keys, READ_CONCURRENCY, async (key) => holds.set(key, await this.client.inspect(key)));
       return { holds };
@@ -130,17 +140,20 @@ export class Inspector {
 /** Returns `keys`, followed by every key that is connected to one of them by a holder that waits. */
 function addChainedKeys(keys: readonly string[], byKey: Snapshot['byKey']): string[] {
   const neighbours = new Map<string, string[]>();
+
   const connect = (from: string, to: string): void => {
     const list = neighbours.get(from);
     if (list) list.push(to);
     else neighbours.set(from, [to]);
   };
+
   for (const [key, { holders }] of byKey) {
     for (const awaited of holders.flatMap(({ entry }) => entry.waitsFor ?? [])) {
       connect(key, awaited);
       connect(awaited, key);
     }
   }
+
   const found = new Set(keys);
   // The loop also visits the keys that it adds.
   for (const key of found) for (const neighbour of neighbours.get(key) ?? []) found.add(neighbour);

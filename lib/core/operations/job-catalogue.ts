@@ -61,6 +61,7 @@ export class JobCatalogue {
 
   async #addToFirstPageWithRoom(pages: readonly Page[], missing: readonly CatalogueEntry[]): Promise<void> {
     const maxLength = getMaxRecordLength(this.client.backend);
+
     for (const [index, { text, jobs }] of [...pages, { text: undefined, jobs: [] }].slice(0, MAX_PAGES).entries()) {
       let room = maxLength - serialize(jobs).length;
       const added = missing.filter((entry) => {
@@ -73,6 +74,7 @@ export class JobCatalogue {
       await this.client.replaceMark(getCatalogueKey(index), text, serialize([...jobs, ...added]));
       return;
     }
+
     throw new LockBackendError('The job catalogue has no room for the job. Remove old jobs with forgetJob().', {
       outcome: 'not-applied',
     });
@@ -80,17 +82,21 @@ export class JobCatalogue {
 
   async #readPages(): Promise<Page[]> {
     const pages: Page[] = [];
+
     while (pages.length < MAX_PAGES) {
       const key = getCatalogueKey(pages.length);
       const { text } = await this.client.readMark(key);
       if (text === undefined) break;
       const jobs = parseVersionedJson(text)?.['jobs'];
+
       if (!Array.isArray(jobs) || !jobs.every(isEntry)) {
         const message = `The mark "${key}" is invalid, or comes from a newer release. Upgrade, or delete it from the backend.`;
         throw new LockBackendError(message, { outcome: 'not-applied' });
       }
+
       pages.push({ text, jobs });
     }
+
     return pages;
   }
 }

@@ -64,6 +64,7 @@ export class JobDirectory {
 
   async #writePending(): Promise<void> {
     const entries = [...this.#pending.values()];
+
     try {
       await this.client.background.track(this.#catalogue.add(entries));
       for (const { key } of entries) this.#pending.delete(key);
@@ -77,6 +78,7 @@ export class JobDirectory {
 
   async #describe({ key, method }: CatalogueEntry): Promise<JobInfo> {
     const { text, now } = await this.client.readMark(key);
+
     try {
       return { key, method, ...toJobStatus({ record: parseJobRecord(key, text), text, now }), error: undefined };
     } catch (error) {

@@ -29,19 +29,26 @@ export interface KeyReports {
  */
 export function groupByKey(heartbeats: readonly Pick<StoredHeartbeat, 'record' | 'readAt'>[]): Map<string, KeyReports> {
   const byKey = new Map<string, KeyReports>();
+
   const getReports = (key: string): KeyReports => {
     const reports = byKey.get(key) ?? { holders: [], waits: [] };
     byKey.set(key, reports);
     return reports;
   };
+
   for (const { record, readAt } of heartbeats) {
     const process = toProcessInfo(record, readAt);
     for (const entry of record.holders) getReports(entry.key).holders.push({ entry, record, process });
-    if (!process.isSilent)
+
+    if (!process.isSilent) {
       for (const entry of record.waits) getReports(entry.key).waits.push({ entry, record, process });
+    }
   }
-  for (const { holders, waits } of byKey.values())
+
+  for (const { holders, waits } of byKey.values()) {
     for (const list of [holders, waits]) list.sort((a, b) => a.entry.since - b.entry.since);
+  }
+
   return byKey;
 }
 
@@ -55,6 +62,7 @@ export function matchHolds(
 ): Map<Report<ReportedHolder>, StoredHold> {
   const unmatched = new Set(stored);
   const matches = new Map<Report<ReportedHolder>, StoredHold>();
+
   // Holds without a token can match several reports. The most recent heartbeats are the most reliable.
   for (const report of holders.toSorted((a, b) => b.record.at - a.record.at)) {
     const hold = [...unmatched].find((candidate) => confirms(candidate, report));
@@ -62,6 +70,7 @@ export function matchHolds(
     unmatched.delete(hold);
     matches.set(report, hold);
   }
+
   return matches;
 }
 

@@ -95,11 +95,13 @@ export class LocalActivity {
 
   #getGrants(): Grant[] {
     const grants = new Map<object, [HeldLease, ...HeldLease[]]>();
+
     for (const lease of this.leases.sort((a, b) => a.grantedAt - b.grantedAt)) {
       const grant = grants.get(lease.grant);
       if (grant) grant.push(lease);
       else grants.set(lease.grant, [lease]);
     }
+
     return [...grants.values()];
   }
 
@@ -137,8 +139,10 @@ export class LocalActivity {
 
   #getGrantId(grant: object): string {
     let id = this.#grantIds.get(grant);
-    if (id === undefined)
+    if (id === undefined) {
       this.#grantIds.set(grant, (id = `${this.lockerId.slice(0, 8)}-${String(++this.#grantCount)}`));
+    }
+
     return id;
   }
 }
@@ -148,10 +152,12 @@ type AwaitedKeys = ReadonlyMap<object | undefined, ReadonlySet<string>>;
 
 function findAwaitedKeys(waits: readonly Wait[]): AwaitedKeys {
   const awaitedKeys = new Map<object | undefined, Set<string>>();
+
   const add = (call: object | undefined, key: string): void => {
     const keys = awaitedKeys.get(call) ?? new Set();
     if (keys.size < MAX_AWAITED_KEYS) awaitedKeys.set(call, keys.add(key));
   };
+
   for (const { key, waiters } of waits) {
     for (const { call } of waiters) {
       // A trial gives up its leases instead of waiting with them.
@@ -159,6 +165,7 @@ function findAwaitedKeys(waits: readonly Wait[]): AwaitedKeys {
       for (let scope = call.held; scope; scope = scope.outer) add(scope.leases[0]?.call, key);
     }
   }
+
   return awaitedKeys;
 }
 

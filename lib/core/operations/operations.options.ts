@@ -21,8 +21,11 @@ export function parseKey(key: string, scope: KeyScope, defaults: Settings): stri
 export function parsePrefix(options: Omit<ListOptions, 'limit'>, defaults: Settings): string {
   assertKnownOptions(options, ['namespace', 'prefix']);
   const { prefix = '' } = options;
-  if (typeof prefix !== 'string' || prefix.length > MAX_KEY_BYTES)
+
+  if (typeof prefix !== 'string' || prefix.length > MAX_KEY_BYTES) {
     throw new LockOptionsError('prefix', `must be a string of at most ${String(MAX_KEY_BYTES)} characters.`);
+  }
+
   const namespace = getNamespace(options, defaults);
   return namespace === '' ? prefix : `${namespace}:${prefix}`;
 }
@@ -41,13 +44,20 @@ export function parseLimit(limit = DEFAULT_LIMIT): number {
 export function parseRevocation(key: string, options: RevokeOptions, defaults: Settings): Revocation {
   assertKnownOptions(options, ['namespace', 'token', 'id', 'reason']);
   const { token, id, reason, ...scope } = options;
-  if ((token === undefined) === (id === undefined))
+
+  if ((token === undefined) === (id === undefined)) {
     throw new LockOptionsError('token', 'or `id` must name the grant to revoke. Pass one of them, from inspect().');
+  }
+
   // A number is refused because it may have been rounded to another grant's token.
-  if (token !== undefined && (!['bigint', 'string'].includes(typeof token) || !/^\d{1,40}$/.test(String(token))))
+  if (token !== undefined && (!['bigint', 'string'].includes(typeof token) || !/^\d{1,40}$/.test(String(token)))) {
     throw new LockOptionsError('token', 'must be a bigint, or a string of decimal digits.');
-  if (id !== undefined && (typeof id !== 'string' || !/^[\da-f]{8}-\d{1,16}$/.test(id)))
+  }
+
+  if (id !== undefined && (typeof id !== 'string' || !/^[\da-f]{8}-\d{1,16}$/.test(id))) {
     throw new LockOptionsError('id', 'must be the `id` of a holder, from list() or inspect().');
+  }
+
   return {
     key: parseKey(key, scope, defaults),
     token: token === undefined ? token : String(BigInt(token)),

@@ -59,15 +59,18 @@ export class Revoker {
     const snapshot = await this.inspector.readSnapshot();
     const reports = snapshot.byKey.get(key)?.holders ?? [];
     const report = reports.find(({ entry }) => entry.id === id || entry.token === token);
+
     if (!report) {
       if (snapshot.error instanceof Error) throw snapshot.error;
       return { key, holder: undefined, ...(await this.#explainMissingReport(revocation, reports)) };
     }
+
     if (token !== undefined && report.entry.mode === 'shared') {
       const message =
         "Shared holders can have the same token. Pass the holder's `id` from inspect() instead of `token`.";
       throw new LockUsageError(message, { key, backend: this.client.backend.name });
     }
+
     const heartbeat = snapshot.heartbeats.find(({ record }) => record === report.record);
     const otherHolders = reports.filter((other) => other !== report && !other.process.isSilent).length;
     const outcome = heartbeat
@@ -100,24 +103,31 @@ export class Revoker {
     const { entry, process } = report;
     const readRemainingMs = (isReported: boolean) => this.#readRemainingMs(report, otherHolders, isReported);
     if ((await readRemainingMs(true)) === undefined) return NOT_HELD;
-    if (!(await this.#sendCommand(heartbeat, entry.id, reason)))
+
+    if (!(await this.#sendCommand(heartbeat, entry.id, reason))) {
       return (await readRemainingMs(false)) === undefined ? NOT_HELD : UNKNOWN_HOLDER;
+    }
+
     const deadline = this.clock.mono() + (process.isSilent ? 0 : CONFIRMATION_TIMEOUT_MS);
+
     for (;;) {
       const { heartbeat: latest, now } = await this.slots.read(heartbeat.slot);
       const current = findHolder(latest, entry.id);
       if (current?.endsAt !== undefined) return toRevokedOutcome(current.endsAt - now);
+
       if (!latest || !current) {
         const remainingMs = await readRemainingMs(false);
         // The holder cannot rewrite its slot without reading the command. But the backend may have lost the slot.
         const hasRead = latest?.record.locker === heartbeat.record.locker;
         return hasRead || remainingMs === undefined ? toRevokedOutcome(remainingMs ?? 0) : UNKNOWN_HOLDER;
       }
+
       // A failover can lose the command.
       if (current.revoke === undefined) await this.#sendCommand(latest, entry.id, reason);
       if (this.clock.mono() >= deadline) break;
       await sleep(CONFIRMATION_POLL_MS, { clock: this.clock, keepAlive: true });
     }
+
     const remainingMs = await readRemainingMs(true);
     return remainingMs === undefined ? toRevokedOutcome(0) : { outcome: 'requested', freeInMs: remainingMs };
   }
@@ -134,6 +144,7 @@ export class Revoker {
       if (await this.slots.write(slot, text, command, getRecordTtlMs(record))) return true;
       ({ heartbeat } = await this.slots.read(slot));
     }
+
     throw new LockBackendError("The revoke command kept conflicting with the holder's heartbeats. Try again.", {
       outcome: 'unknown',
       transient: true,
@@ -189,6 +200,7 @@ function addCommand(record: HeartbeatRecord, id: string, reason: string, maxLeng
     const text = toAsciiJson({ ...record, holders });
     if (text.length <= maxLength) return text;
   }
+
   throw new LockBackendError(
     "The holder's heartbeat has no room for another revoke command, because the holder has not read the earlier ones. Its leases end on their own unless it resumes.",
     { outcome: 'not-applied' },

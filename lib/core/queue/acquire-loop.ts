@@ -110,12 +110,14 @@ export class AcquireLoop<Granted> {
   attemptWhenAdmitted(now: number): void {
     const { client, clock } = this.context;
     const { head } = this.waiters;
+
     if (!client.admission || !head) {
       this.attempt(now);
       return;
     }
 
     this.#firstRequest ??= new FirstRequest(this.context, client.admission, this.storeKey, this.waiters);
+
     if (this.#firstRequest.tryAdmit(head.call)) {
       this.attempt(now);
       return;
@@ -131,6 +133,7 @@ export class AcquireLoop<Granted> {
   /** Makes the next attempt, or ends the loop if no waiter is left. */
   attempt(now: number, followsLateGrant = false): void {
     const { head } = this.waiters;
+
     if (!head) {
       this.#endWithoutWaiters();
       return;
@@ -252,6 +255,7 @@ export class AcquireLoop<Granted> {
     this.listener.onBusy();
 
     const { head } = this.waiters;
+
     if (!head || waitStrategy.skipsDelay(request)) {
       this.attempt(clock.mono());
       return;

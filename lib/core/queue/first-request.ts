@@ -34,12 +34,14 @@ export class FirstRequest<Granted> {
     const { signal } = this.#waitController;
     const wait = this.#beginPhase('waiting');
     const priority = getPriority(call);
+
     try {
       await this.admission.waitToEnter({ priority, signal, createOverdueError: (cause) => wait.createError(cause) });
     } catch (error) {
       if (signal.aborted) return false;
       throw error;
     }
+
     this.#hasSlot = true;
     const now = this.context.clock.mono();
     for (const waiter of this.waiters.toArray()) recordDelayedAdmission(waiter.call, now);

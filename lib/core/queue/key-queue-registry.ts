@@ -34,11 +34,16 @@ export class KeyQueueRegistry {
     if (!queue) {
       const { quota } = this.context;
       const { backend } = this.context.client;
+
       // Counting queues instead of leases enforces the quota even when many callers acquire concurrently.
-      if (this.#queues.size >= quota.held)
+      if (this.#queues.size >= quota.held) {
         throw new LockQuotaError('keys held or waited for', quota.held, { key: storeKey, backend: backend.name });
-      if (mode === 'shared' && backend.shares !== true)
+      }
+
+      if (mode === 'shared' && backend.shares !== true) {
         throw createSharedUnsupportedError({ key: storeKey, backend: backend.name });
+      }
+
       queue = new (mode === 'shared' ? SharedKeyQueue : ExclusiveKeyQueue)(this.context, storeKey, () => {
         this.#queues.delete(name);
         if (this.#queues.size === 0) this.#onEmpty?.();
@@ -47,6 +52,7 @@ export class KeyQueueRegistry {
       this.context.incidents.onKeyUsed();
       if (role !== 'cache') warnAboutReservedSuffix(storeKey);
     }
+
     return queue;
   }
 
@@ -79,11 +85,13 @@ export class KeyQueueRegistry {
   ): LockError {
     const now = this.context.clock.mono();
     const awaited = this.#findAwaited(storeKeys, call);
+
     // A call that waits for none of its keys may be releasing some of them before it tries again.
     for (const { requests } of awaited.length > 0 ? awaited : this.#find(storeKeys, call)) {
       const error = requests.explainExpiry(now - timeout.waitedMs, now, () => timeout, wasSeenBusy);
       if (error !== timeout) return error;
     }
+
     return timeout;
   }
 

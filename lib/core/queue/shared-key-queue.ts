@@ -41,11 +41,13 @@ export class SharedKeyQueue extends KeyQueue {
     leases.delete(lease);
     if (leases.size > 0) return RELEASED;
     const next = this.waiters.head;
+
     if (next && hold.keepUntil <= now && monitor.canHandOver(next.settings)) {
       this.#grantLease(hold, true);
       this.advance();
       return RELEASED;
     }
+
     this.#removeHold(hold);
     return this.releaseHold(monitor, Math.max(0, hold.keepUntil - now), lease);
   }
@@ -96,6 +98,7 @@ export class SharedKeyQueue extends KeyQueue {
     const isSafe = monitor.isSafe();
     if (monitor.isFinal) return;
     const head = this.waiters.head;
+
     // The waiter that the hold was requested for may have left, and the next one may need a different lease length.
     if (isSafe && head?.settings.leaseMs === monitor.settings.leaseMs) {
       this.context.telemetry.permits(head.settings, monitor.hold.permits);
@@ -107,6 +110,7 @@ export class SharedKeyQueue extends KeyQueue {
       if (wasContended) monitor.resetHandoverWindow(-Infinity);
       return;
     }
+
     this.#removeHold(hold);
     this.reportFailure(this.releaseHold(monitor, 0));
   }
@@ -124,12 +128,14 @@ export class SharedKeyQueue extends KeyQueue {
     const { clock, client } = this.context;
     const sentAt = clock.mono();
     this.waiters.requests.recordRequest(sentAt);
+
     const endCheck = (admits: boolean): void => {
       this.#isCheckingForWriters = false;
       if (admits) hold.confirmNoWriters(sentAt);
       else hold.isClosed = true;
       this.advance();
     };
+
     // If the check fails, close the hold. The acquire loop then reports any persistent backend error to the waiters.
     client.admitsReaders(this.storeKey, monitor.hold).then(
       (admits) => {

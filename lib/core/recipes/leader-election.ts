@@ -83,11 +83,13 @@ export class LeaderElection {
   async #runTerm(): Promise<void> {
     const lease = await this.#retryLoop.acquire(this.candidacy);
     if (!lease) return;
+
     // Other work can block the event loop or call `stop` between the grant and this line.
     if (!lease.hasHalfLeft || this.#stop.signal.aborted) {
       await lease.releaseUnused();
       return;
     }
+
     const startedAt = this.context.clock.mono();
     this.#lease = lease;
     const failure = await this.#runCallback(lease);
@@ -95,13 +97,17 @@ export class LeaderElection {
     const wasInterrupted = lease.detectLoss() !== undefined || this.#stop.signal.aborted;
     await lease[Symbol.asyncDispose]();
     this.#lease = undefined;
+
     if (wasInterrupted) {
-      if (failure && !isCausedByLeaseEnd(failure.error, lease))
+      if (failure && !isCausedByLeaseEnd(failure.error, lease)) {
         this.context.telemetry.backgroundError(this.label, failure.error);
+      }
+
       // An operator revokes a leader to move its role, so the other candidates go first.
       if (lease.lostReason === 'forced') await this.#retryLoop.pause(MIN_BACKOFF_MS);
       return;
     }
+
     const termMs = this.context.clock.mono() - startedAt;
     if (termMs > MAX_BACKOFF_MS) this.#earlyEndCount = 0;
     const backoffMs = exponentialDelay(this.#earlyEndCount++, MIN_BACKOFF_MS, MAX_BACKOFF_MS);
@@ -122,6 +128,7 @@ export class LeaderElection {
     const subject = `The leader callback for ${JSON.stringify(this.key)}`;
     const after = `after ${String(Math.round(termMs))} ms`;
     const consequence = `This process released the lock and rejoins the election in ${String(backoffMs / 1000)} s.`;
+
     if (failure) {
       const { error } = failure;
       warn(

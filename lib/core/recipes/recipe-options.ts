@@ -16,8 +16,10 @@ export function prepareLead(options: unknown, defaults?: Settings): Settings {
 }
 
 export function prepareJob(options: unknown, defaults?: Settings): Settings {
-  if (options !== undefined)
+  if (options !== undefined) {
     assertKnownOptions(options, ['lease', 'minHold', 'maxHold', 'warnAfter', 'namespace', 'label', 'method']);
+  }
+
   return { ...prepare(options, defaults), ...MAX_WAIT, ...NO_HAND_OVER, role: 'job' };
 }
 

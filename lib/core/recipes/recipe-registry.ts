@@ -31,6 +31,7 @@ export class RecipeRegistry {
     const leave = (): void => election.stop(signal?.reason);
     signal?.addEventListener('abort', leave);
     this.#elections.add(election);
+
     try {
       await election.run();
     } finally {
@@ -56,6 +57,7 @@ export class RecipeRegistry {
       this.#jobs.set(storeKey, job);
       if (this.#hasSteppedDown) job.stop();
     }
+
     this.#jobLabels.set(job, settings.label);
     return job;
   }

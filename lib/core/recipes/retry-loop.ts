@@ -52,6 +52,7 @@ export class RetryLoop {
         await this.pause(RETRY_DELAY_MS);
       }
     }
+
     return undefined;
   }
 

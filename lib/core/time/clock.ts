@@ -42,6 +42,7 @@ export const systemClock: Clock = {
       const clear = clearImmediate;
       return { cancel: () => clear(immediate) };
     }
+
     const timer = setTimeout(callback, Math.min(delayMs, MAX_TIMEOUT_MS));
     if (!keepAlive) timer.unref();
     return {

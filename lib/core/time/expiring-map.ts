@@ -6,11 +6,13 @@ export class ExpiringMap<T> {
 
   set(key: string, value: T, expiresAt: number): void {
     const now = systemClock.mono();
+
     // Evicts expired entries in insertion order, up to the first live one.
     for (const [oldKey, entry] of this.#entries) {
       if (entry.expiresAt > now) break;
       this.#entries.delete(oldKey);
     }
+
     this.#entries.delete(key);
     this.#entries.set(key, { value, expiresAt });
   }

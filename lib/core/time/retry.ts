@@ -26,6 +26,7 @@ export function sleep(ms: number, { signal, keepAlive, clock = systemClock }: Sl
       signal?.removeEventListener('abort', end);
       resolve();
     };
+
     const timer = clock.setTimer(end, ms, keepAlive);
     signal?.addEventListener('abort', end);
     if (signal?.aborted) end();

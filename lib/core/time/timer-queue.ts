@@ -128,14 +128,17 @@ export class TimerQueue implements Clock {
     this.#systemTimerAt = Infinity;
     const now = this.mono();
     const due = this.#takeDue(now);
+
     try {
       for (const timer of due) {
         // An earlier callback may have cancelled this timer.
         if (!timer.isPending) continue;
+
         if (timer.afterIo && timer.dueAt === undefined) {
           timer.dueAt = now;
           continue;
         }
+
         this.remove(timer);
         timer.callback(timer.dueAt ?? now);
       }
@@ -150,10 +153,12 @@ export class TimerQueue implements Clock {
   /** Removes and returns all timers that are due, earliest first. */
   #takeDue(now: number): QueuedTimer[] {
     const due: QueuedTimer[] = [];
+
     for (let { first } = this.#timers; first !== undefined && first.at <= now; { first } = this.#timers) {
       this.#timers.remove(first);
       due.push(first);
     }
+
     return due;
   }
 }

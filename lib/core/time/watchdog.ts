@@ -10,9 +10,11 @@ export function startWatchdog(ms: number, onTimeout: () => void, keepAlive = fal
   const expire = (): void => {
     if (!isCancelled) onTimeout();
   };
+
   // Node 22 and later warn about a negative delay, which a deadline gives after a pause.
   const timer = setTimeout(() => setImmediate(expire), Math.max(0, ms));
   if (!keepAlive) timer.unref();
+
   return () => {
     isCancelled = true;
     clearTimeout(timer);

@@ -8,11 +8,13 @@ import { setMaxListeners } from 'node:events';
  */
 export function forwardAbort(source: AbortSignal | undefined, target: AbortController): () => void {
   const abort = (): void => target.abort(source?.reason);
+
   if (source?.aborted) abort();
   else if (source) {
     // Many calls may share one source.
     setMaxListeners(0, source);
     source.addEventListener('abort', abort);
   }
+
   return () => source?.removeEventListener('abort', abort);
 }

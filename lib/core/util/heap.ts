@@ -55,6 +55,7 @@ export class Heap<T extends HeapEntry> {
       this.#setAt(parent, index);
       index = parentIndex;
     }
+
     this.#setAt(entry, index);
   }
 
@@ -69,6 +70,7 @@ export class Heap<T extends HeapEntry> {
       this.#setAt(child, index);
       index = childIndex;
     }
+
     this.#setAt(entry, index);
   }
 

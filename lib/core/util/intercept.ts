@@ -30,6 +30,7 @@ export function intercept(target: object, name: string, interceptor: Interceptor
   const patch = known?.target === target && known.wrapper === method ? known : install(target, name, method as Method);
   patch.target = target;
   patch.interceptor = interceptor;
+
   return () => {
     if (patch.interceptor !== interceptor) return;
     patch.interceptor = undefined;
@@ -54,11 +55,13 @@ function install(target: object, name: string, method: Method): Patch {
   const prototype = Object.getPrototypeOf(target) as Record<string, Method | undefined> | null;
   // A tracer or a test may change the prototype later.
   const source = !Object.hasOwn(target, name) && prototype?.[name] === method ? prototype : undefined;
+
   function wrapper(this: unknown, ...args: unknown[]): unknown {
     const original = source?.[name] ?? method;
     if (!patch.interceptor) return Reflect.apply(original, this, args);
     return patch.interceptor(args, (...values) => Reflect.apply(original, this ?? target, values), this);
   }
+
   const patch: Patch = { target: undefined, method, isOwn: !source, wrapper, interceptor: undefined };
   wrapper[PATCH] = patch;
   // Keeps the members of a test's spy visible.

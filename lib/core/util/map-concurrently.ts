@@ -18,6 +18,7 @@ export async function mapConcurrently<Item, Result>(
       throw error;
     }
   };
+
   await Promise.all(Array.from({ length: concurrency }, work));
   return results;
 }

@@ -21,10 +21,12 @@ export class LogLimiter<Kind> {
     this.#timer ??= this.clock.setTimer(() => this.flush(), WINDOW_MS);
     const counts = this.#window.get(kind) ?? { subjects: new Set(), omitted: 0 };
     this.#window.set(kind, counts);
+
     if (counts.subjects.has(subject) || counts.subjects.size >= MAX_LINES) {
       counts.omitted++;
       return false;
     }
+
     counts.subjects.add(subject);
     return true;
   }

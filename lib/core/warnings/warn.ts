@@ -17,6 +17,7 @@ const warnedSubjects = new Map<WarningId, Set<string>>();
 /** Like {@link warn}, but only once per process for each subject. A function saves the cost of a message that is not needed. */
 export function warnOnce(id: WarningId, message: string, subject?: string): void;
 export function warnOnce(id: WarningId, createMessage: () => string, subject: string): void;
+
 export function warnOnce(id: WarningId, message: string | (() => string), subject = String(message)): void {
   const subjects = warnedSubjects.get(id) ?? new Set();
   if (subjects.has(subject) || subjects.size >= MAX_SUBJECTS) return;

@@ -71,6 +71,7 @@ export async function findTableProblem(
     const { kind } = diagnoseFenceError(table.engine, unwrap(error));
     return kind === 'unprepared' || kind === 'permanent' ? findFenceMessage(unwrap(error), table) : undefined;
   }
+
   if (table.engine !== 'postgres') return undefined;
   const [hidden] = await Promise.allSettled([query(buildHiddenTableQuery(quoteFenceTable(table)))]);
   return hidden.status === 'fulfilled' && getRows(hidden.value).length > 0 ? ROW_SECURITY_MESSAGE : undefined;
@@ -119,6 +120,7 @@ function describeHowToCreate({ engine, schema, table = DEFAULT_FENCE_TABLE, type
   const isDefault = table === DEFAULT_FENCE_TABLE;
   const args = schema ? [engine, table, schema] : isDefault ? [engine] : [engine, table];
   const ddl = `fenceTableDdl('${args.join("', '")}')`;
+
   if (!typeorm) {
     const command = isDefault ? `\`npx nestjs-locked schema ${engine} --fences\` or ` : '';
     const hint =
@@ -127,6 +129,7 @@ function describeHowToCreate({ engine, schema, table = DEFAULT_FENCE_TABLE, type
         : '';
     return `Create it with the SQL from ${command}${ddl}.${hint}`;
   }
+
   const migration = isDefault
     ? 'the TypeORM migration CreateFences1767225600001'
     : 'a subclass of the TypeORM migration CreateFences1767225600001 that sets `table`';

@@ -33,6 +33,7 @@ export async function checkFences(fences: readonly FencingToken[], upsert: Upser
   let first: Row | undefined;
   for (const batch of toBatches(fences)) {
     const rows = new Map((await upsert(batch)).map((row) => [String(row['id']), row]));
+
     for (const fence of batch) {
       const row = rows.get(toHex(fence));
       if (String(row?.['backend']) !== fence.backend) throw createBackendMismatchError(fence);
@@ -40,6 +41,7 @@ export async function checkFences(fences: readonly FencingToken[], upsert: Upser
       first ??= row;
     }
   }
+
   return first ?? {};
 }
 
@@ -49,12 +51,14 @@ export async function checkFences(fences: readonly FencingToken[], upsert: Upser
  */
 function toBatches(fences: readonly FencingToken[]): FencingToken[][] {
   const batches: FencingToken[][] = [];
+
   for (const fence of fences) {
     const batch = batches.at(-1);
     const needsOwn = isTickFence(fence) || batch?.at(-1)?.storeKey === fence.storeKey;
     if (batch && !needsOwn && batch.length < MAX_KEYS_PER_STATEMENT) batch.push(fence);
     else batches.push([fence]);
   }
+
   return batches;
 }
 

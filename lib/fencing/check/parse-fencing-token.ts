@@ -34,11 +34,13 @@ export function parseFencingToken(value: unknown): FencingToken {
   };
   // Use the wall clock, because the token is based on another machine's clock.
   const maxPlausibleToken = BigInt(Math.ceil(systemClock.wall() * 1000)) + BigInt(MAX_CLOCK_SKEW_US);
+
   if (parsed.backend !== 'zookeeper' && parsed.token > maxPlausibleToken) {
     throw new LockUsageError(
       'The fencing token is more than one hour in the future. Either the backend never issued it, or the clock of the backend or of this machine is wrong.',
     );
   }
+
   return parsed;
 }
 

@@ -24,20 +24,25 @@ export type Fence = FencingToken | LeaseSet | readonly FencingToken[];
 export function toFencingTokens(fence: Fence, tick?: Date, tickKey?: string): FencingToken[] {
   const tokens = toArray(fence).flatMap(getRepresented).map(validateToken).sort(compareLockingOrder);
   const [first] = tokens;
-  if (!first)
+
+  if (!first) {
     throw new LockUsageError('The fencing check received an empty array. Pass at least one lease or fencing token.');
+  }
+
   return tick ? [...tokens, ...createTickFences(tickKey ?? first.storeKey, tick.getTime())] : tokens;
 }
 
 /** Returns the one token that `fencedUpdate()` stores, and warns if `fence` stands for several keys. */
 export function toSingleToken(fence: FencingToken): FencingToken {
   const tokens = toFencingTokens(fence) as [FencingToken, ...FencingToken[]];
+
   if (tokens.length > 1) {
     warnAtCallSite(
       'fencing-ambiguous-token',
       "fencedUpdate() stores the token of one key, but the call holds several, so it may not be the token of the updated record. Pass currentLease(key) with the record's key, or use a fenced transaction.",
     );
   }
+
   return tokens.find(({ storeKey }) => storeKey === fence.storeKey) ?? tokens[0];
 }
 
@@ -61,11 +66,13 @@ function toArray(fence: Fence): readonly FencingToken[] {
 
 function validateToken(fence: FencingToken): FencingToken {
   if (!isLease(fence)) return parseFencingToken(fence);
+
   if (fence.mode === 'shared') {
     const message =
       'The fencing check cannot use a shared lease, because the tokens of concurrent holders have no order. Use an exclusive lock.';
     throw new LockUsageError(message, { key: fence.storeKey, backend: fence.backend });
   }
+
   fence.assertHeld();
   return { storeKey: fence.storeKey, token: fence.token, backend: validateBackendKind(fence.backend) };
 }

@@ -19,6 +19,7 @@ export async function isOutsideMysqlTransaction(execute: FenceExecutor): Promise
       return false;
     }
   };
+
   // Outside a transaction, a savepoint ends with its statement.
   if (await succeeds('SAVEPOINT nestjs_locked')) return !(await succeeds('RELEASE SAVEPOINT nestjs_locked'));
   // MySQL cannot prepare SAVEPOINT. This assignment changes nothing, but is refused in a transaction. The invalid value

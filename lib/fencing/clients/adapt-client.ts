@@ -12,10 +12,12 @@ import { startPrismaWatchdog } from './prisma/prisma.watchdog.js';
 
 export function adaptClient<Tx>(client: TransactionClient<Tx>): AdaptedClient<Tx> {
   const hooks = getHooks(client);
+
   const inspect: ClientAdapter['inspect'] = (tx, engine) => {
     if (engine === 'postgres') inspectPostgresClient(client.client);
     return hooks.inspect?.(tx, engine);
   };
+
   return { client, adapter: { decodeError, startWatchdog: startPrismaWatchdog, ...hooks, inspect } };
 }
 

@@ -37,11 +37,16 @@ export function drizzleTransactions<Client extends WithMethods<'transaction' | '
 ): TransactionClient<TransactionOf<Client>> {
   const client = asClient(db, 'a Drizzle database for PostgreSQL, MySQL or MariaDB', 'transaction', 'execute');
   const { $client } = db as { $client?: unknown };
+
   // Of pg's and mysql2's objects, only a single connection has these methods.
-  if (hasMethods($client, 'escapeLiteral') || hasMethods($client, 'beginTransaction'))
+  if (hasMethods($client, 'escapeLiteral') || hasMethods($client, 'beginTransaction')) {
     throw new LockOptionsError('transactions', 'needs a pool. On a single connection, transactions would mix.');
-  if (isPostgresJs3($client))
+  }
+
+  if (isPostgresJs3($client)) {
     throw new LockOptionsError('transactions', 'needs version 4 of the package `postgres`. Upgrade it, or use `pg`.');
+  }
+
   assertNotJoined($client);
   ignoreConnectionErrors($client);
   const transactions: TransactionClient<TransactionOf<Client>> = {
@@ -68,10 +73,12 @@ function watchDrizzle(tx: object, monitor: StatementMonitor): WatchedTransaction
   const { client } = session;
   // If a test has registered an open transaction, this is a savepoint in that transaction's session.
   if (!client || (tx as { nestedIndex?: unknown }).nestedIndex) return {};
+
   if (hasMethods(client, 'query', 'release')) {
     session.client = createConnectionView(client, monitor, { getConnection: findConnection, isSharedWithClient: true });
   } else if (hasMethods(client, 'unsafe', 'savepoint')) {
     watchPostgresJs(client, monitor);
   }
+
   return {};
 }

@@ -42,8 +42,10 @@ export function trackTransactions(provider: unknown): void {
 /** Returns a probe if the provider can report an open transaction. Does not change the provider. */
 export function findTransactionProbe(provider: unknown): TransactionProbe | undefined {
   // A TypeORM DataSource. Inside a transaction, typeorm-transactional replaces its `manager`.
-  if (hasMethods(provider, 'createQueryRunner') && isObject(getFields(provider)['manager']))
+  if (hasMethods(provider, 'createQueryRunner') && isObject(getFields(provider)['manager'])) {
     return () => (provider as { readonly manager: Manager }).manager.queryRunner?.isTransactionActive === true;
+  }
+
   if (isTransactionHost(provider)) return () => provider.isTransactionActive() === true;
   if (hasMethods(provider, 'transactional', 'getTransactionContext')) return () => isInMikroOrmTransaction(provider);
   return isMongooseConnection(provider) ? () => isInMongooseTransaction(provider) : undefined;

@@ -63,6 +63,7 @@ export class TransactionAttempt<Tx, T> {
     const starter: Pick<TransactionClient<Tx>, 'transaction'> = pool
       ? { transaction: (work) => pool.run((connection) => work(connection as Tx), session?.reset) }
       : client;
+
     try {
       return await runInTransaction(starter, (tx) => this.#runInside(tx, pool ? undefined : session?.restore));
     } catch (error) {
@@ -85,6 +86,7 @@ export class TransactionAttempt<Tx, T> {
     const runner = (this.#runner = new CallbackRunner(this.adapted, tx, monitor, this.lease));
     const connection: unknown = restore && (await adapter.findConnection?.(tx as object));
     const startedAt = performance.now();
+
     try {
       monitor.refuseManualEnd(tx);
       const fences = await this.#raiseFences(tx);

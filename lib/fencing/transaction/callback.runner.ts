@@ -30,6 +30,7 @@ export class CallbackRunner<Tx> {
   async run<T>(work: Callback<Tx, T>, fences: RaisedFences): Promise<T> {
     const { monitor } = this;
     const startedAt = performance.now();
+
     try {
       const result = await this.#call(work);
       await this.adapted.client.flush?.(this.tx);
@@ -55,6 +56,7 @@ export class CallbackRunner<Tx> {
     const { adapter } = this.adapted;
     const stopWatchdog = adapter.startWatchdog?.(this.tx as object, getTimeoutMs(this.lease), () => this.#isClosed());
     this.#hasWatchdog = stopWatchdog !== undefined;
+
     try {
       this.#watched = (await adapter.watch?.(this.tx as object, this.monitor)) ?? {};
       this.monitor.callbackTx = this.#watched.view ?? this.tx;
@@ -70,9 +72,11 @@ export class CallbackRunner<Tx> {
     try {
       isOpen = fences.isOpen(await this.#query(fences.openCheck));
     } catch (cause) {
-      if (!ENDED_CODES.has(this.adapted.adapter.decodeError(cause).code))
+      if (!ENDED_CODES.has(this.adapted.adapter.decodeError(cause).code)) {
         throw toLostError(this.lease, cause) ?? this.#toIdleError(cause);
+      }
     }
+
     this.lease.assertHeld();
     if (!isOpen) throw createEndedError();
   }

@@ -35,6 +35,7 @@ export async function runFenced<Tx, T>(
   for (let attempt = 1; ; attempt++) {
     const statements = dialect.createStatements(table, listFences(lease, options.tick), getTimeoutMs(lease));
     const transaction = new TransactionAttempt(adapted, dialect, statements, lease, work);
+
     try {
       return await transaction.execute(onCommit);
     } catch (error) {
@@ -42,6 +43,7 @@ export async function runFenced<Tx, T>(
       const isConflict = diagnoseFenceError(dialect.engine, decodeError(error)).kind === 'conflict';
       if (!isConflict || !hasTimeLeft(lease)) throw toLockError(error, dialect);
     }
+
     await backOff(attempt);
   }
 }

@@ -16,10 +16,13 @@ import { parseFencingToken } from '../check/parse-fencing-token.js';
 export function toTransactionLease(held: Lease | LeaseSet | Claim): Lease | LeaseSet {
   const { assertHeld, storeKey } = Object(held) as { assertHeld?: unknown; storeKey?: unknown };
   if (typeof assertHeld === 'function') return held as Lease | LeaseSet;
-  if (typeof storeKey !== 'string' || !isClaimKey(storeKey))
+
+  if (typeof storeKey !== 'string' || !isClaimKey(storeKey)) {
     throw new LockUsageError(
       'fencedTransaction() needs a lease, a lease set or a claim. For a parsed token, use guard().',
     );
+  }
+
   const lengthMs = DEFAULT_SETTINGS.leaseMs;
   const deadline = performance.now() + lengthMs;
   const lease: Pick<Lease, 'storeKey' | 'backend' | 'token' | 'lengthMs' | 'remainingMs' | 'assertHeld'> = {

@@ -32,10 +32,12 @@ export class LabelRegistry {
   resolve(labels: LockLabels): LockLabels {
     const existing = this.#labels.get(toId(labels));
     if (existing) return existing;
+
     if (this.#addedCount >= this.maxLabels) {
       this.#warnOnce();
       return this.declare({ ...labels, lock: OVERFLOW_LABEL });
     }
+
     this.#addedCount++;
     return this.declare(labels);
   }

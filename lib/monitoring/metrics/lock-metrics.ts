@@ -79,20 +79,27 @@ export class LockMetrics {
 
   #readLocalGauge(name: 'held' | 'waiting' | 'oldest_hold' | 'leader'): GaugeValue[] {
     const values = new Map<LockLabels, number>();
+
     for (const locker of this.lockers) {
       const { queues, context } = getProbe(locker);
+
       const update = (settings: Settings, change: (value: number) => number): void => {
         const labels = this.#resolve(locker.name, settings);
         values.set(labels, change(values.get(labels) ?? 0));
       };
+
       const now = context.clock.mono();
-      if (name === 'waiting')
+
+      if (name === 'waiting') {
         for (const settings of getBacklog(locker).queuedCalls) update(settings, (count) => count + 1);
+      }
+
       for (const queue of queues.values()) {
         if (name === 'waiting') {
           for (const { settings } of queue.waitingCallers) update(settings, (count) => count + 1);
           continue;
         }
+
         // A revoked lease counts as held while it blocks its key, but its holder is no longer a leader.
         for (const { settings, grantedAt, isLive } of queue.leases) {
           if (name === 'oldest_hold') update(settings, (age) => Math.max(age, (now - grantedAt) / 1000));
@@ -100,6 +107,7 @@ export class LockMetrics {
         }
       }
     }
+
     return this.#labels.all
       .filter(({ role }) => (role === 'leader') === (name === 'leader'))
       .map((labels) => ({ labels: name === 'leader' ? withoutRole(labels) : labels, value: values.get(labels) ?? 0 }));
@@ -108,19 +116,24 @@ export class LockMetrics {
   /** Jobs that share a label report the longest delay. */
   #getOverdueTimes(): GaugeValue[] {
     const values = new Map<LockLabels, number>();
+
     for (const { locker, jobs } of this.#statuses) {
       for (const { label, overdueMs } of jobs) {
         const labels = this.#resolve(locker.name, { label, role: 'job' });
         values.set(labels, Math.max(values.get(labels) ?? 0, overdueMs / 1000));
       }
     }
+
     return [...values].map(([labels, value]) => ({ labels: withoutRole(labels), value }));
   }
 
   #getBackendStates(): GaugeValue[] {
     const states = new Map<string, boolean>();
-    for (const { locker, isUp } of this.#statuses)
+
+    for (const { locker, isUp } of this.#statuses) {
       if (isUp !== undefined) states.set(locker.name, isUp && states.get(locker.name) !== false);
+    }
+
     return [...states].map(([backend, isUp]) => ({ labels: { backend }, value: isUp ? 1 : 0 }));
   }
 
@@ -132,8 +145,11 @@ export class LockMetrics {
   #initialise(labels: LockLabels): void {
     const { sink } = this;
     sink.add('calls', labels, 0);
-    for (const code of REFUSAL_CODES)
+
+    for (const code of REFUSAL_CODES) {
       if (!isRoutineRefusal(labels.role, code)) sink.add('refused', { ...labels, code }, 0);
+    }
+
     for (const reason of LOST_REASONS) sink.add('lost', { ...labels, reason }, 0);
     if (labels.role !== 'leader') sink.initialiseHistograms?.(labels);
   }

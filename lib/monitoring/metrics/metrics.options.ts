@@ -30,10 +30,15 @@ export const METRICS_OPTION_NAMES = ['buckets', 'knownLabels', 'maxLabels'];
 export function parseMetricsOptions(options: LockMetricsOptions): MetricsSettings {
   const { buckets = DEFAULT_BUCKETS, knownLabels = [], maxLabels = 100 } = options;
   const isAscending = (bound: number, i: number): boolean => Number.isFinite(bound) && bound > (buckets[i - 1] ?? 0);
-  if (!isList(buckets) || buckets.length === 0 || !buckets.every(isAscending))
+
+  if (!isList(buckets) || buckets.length === 0 || !buckets.every(isAscending)) {
     throw new LockOptionsError('buckets', 'must be an array of positive numbers of seconds, in ascending order.');
-  if (!isList(knownLabels) || !knownLabels.every((label: unknown) => typeof label === 'string'))
+  }
+
+  if (!isList(knownLabels) || !knownLabels.every((label: unknown) => typeof label === 'string')) {
     throw new LockOptionsError('knownLabels', 'must be an array of strings.');
+  }
+
   return { buckets: [...buckets], knownLabels, maxLabels: parseInteger('maxLabels', maxLabels, 0) };
 }
 

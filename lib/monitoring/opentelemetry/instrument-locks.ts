@@ -57,14 +57,18 @@ export function instrument(
   const settings = parseMetricsOptions(options);
   const { meterProvider = metrics, tracerProvider = trace, attributes = {} } = options;
   const parts: LockInstrumentation[] = [];
+
   if (options.metrics !== false) {
     const meter = meterProvider.getMeter(SCOPE);
     // Unlike a tracer, a meter does not start to work when the SDK starts later.
     if (meter === createNoopMeter()) warn('metrics-no-provider', NO_METER_PROVIDER);
     parts.push(recordMetrics(lockers, meter, attributes, settings, declared));
   }
-  if (options.spans !== false)
+
+  if (options.spans !== false) {
     parts.push(attach(lockers, traceCalls(tracerProvider.getTracer(SCOPE), attributes), () => undefined));
+  }
+
   return {
     close() {
       for (const part of parts) part.close();

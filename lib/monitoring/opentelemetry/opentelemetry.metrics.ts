@@ -32,9 +32,11 @@ export function recordMetrics(
     // A `backend.up` of 0 would make every shutdown look like an outage.
     return observeGauge(gauge, attributes, () => metrics.readGauge(name), name !== 'backend.up');
   });
+
   const stopGauges = (): void => {
     for (const stop of Object.values(stoppers)) stop();
   };
+
   return attach(lockers, (source, call) => metrics.observeCall(source, call), stopGauges);
 }
 
@@ -60,7 +62,9 @@ function observeGauge(
     for (const { labels, value } of values) result.observe(value, { ...attributes, ...labels });
     previous = values;
   };
+
   gauge.addCallback(callback);
+
   return () => {
     isStopped = true;
   };

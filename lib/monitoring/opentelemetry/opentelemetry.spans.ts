@@ -42,9 +42,12 @@ class CallSpans implements CallObserver {
 
   onWaitEnded({ outcome, code, role }: CallEvent): void {
     this.#wait.setAttributes({ 'lock.outcome': outcome, ...(code !== undefined && { 'lock.code': code }) });
+
     // A caller with `wait: 0` expects that the key may be busy.
-    if (code !== undefined && code !== 'LOCK_BUSY' && !isRoutineRefusal(role ?? 'call', code))
+    if (code !== undefined && code !== 'LOCK_BUSY' && !isRoutineRefusal(role ?? 'call', code)) {
       markFailed(this.#wait, code);
+    }
+
     this.#wait.end();
   }
 
@@ -65,11 +68,13 @@ class CallSpans implements CallObserver {
 
   onWorkFailed(error: unknown): void {
     if (!this.#hold) return;
+
     // The message and the stack of a lock error contain its key, which may be personal data.
     if (isLockError(error)) {
       markFailed(this.#hold, error.code);
       return;
     }
+
     // An error from another realm, such as Node's own errors under Jest, is not an instance of this realm's Error.
     const { name, message } = Object(error) as Partial<Error>;
     const isError = typeof name === 'string' && typeof message === 'string';

@@ -44,23 +44,31 @@ export function registerMetrics(
   assertKnownOptions(options, ['registry', 'prefix', ...METRICS_OPTION_NAMES]);
   const settings = parseMetricsOptions(options);
   const { registry = register, prefix = 'nestjs_locked_' } = options;
-  if (typeof prefix !== 'string' || !/^[a-z_]\w*$/i.test(prefix))
+
+  if (typeof prefix !== 'string' || !/^[a-z_]\w*$/i.test(prefix)) {
     throw new LockOptionsError('prefix', "must contain only letters, digits and '_', and must not start with a digit.");
+  }
+
   if (!options.registry) warnIfSuccessorIsLoaded();
 
   const names: string[] = [];
+
   const configure = (id: string, { description, labelNames, unit, aggregator }: MetricDefinition, suffix = '') => {
     const name = `${prefix}${id.replace('.', '_')}${unit ? '_seconds' : ''}${suffix}`;
     const existing = registry.getSingleMetric(name);
+
     // A hot reload starts the new application while the old one is still shutting down.
-    if (existing && !owners.get(existing)?.every((locker) => getProbe(locker).recipes.hasSteppedDown))
+    if (existing && !owners.get(existing)?.every((locker) => getProbe(locker).recipes.hasSteppedDown)) {
       throw new LockOptionsError(
         'registry',
         `already has the metric ${name}. Close the application that registered it, or give each application its own \`registry\` or \`prefix\`.`,
       );
+    }
+
     names.push(name);
     return { name, help: description, labelNames, aggregator: aggregator ?? 'sum' } as const;
   };
+
   const counters = createInstruments(
     COUNTERS,
     (id, definition) => new Counter({ ...configure(id, definition, '_total'), registers: [] }),
@@ -94,14 +102,18 @@ export function registerMetrics(
   // Registered only now, so that a name conflict leaves the registry unchanged.
   const instruments = [...Object.values(counters), ...Object.values(histograms), ...Object.values(gauges)];
   for (const name of names) registry.removeSingleMetric(name);
+
   for (const instrument of instruments) {
     registry.registerMetric(instrument);
     owners.set(instrument, lockers);
   }
+
   const unregister = (): void => {
     // After a hot reload or `registry.clear()`, a name may belong to another application.
-    for (const name of names)
+    for (const name of names) {
       if (instruments.some((own) => own === registry.getSingleMetric(name))) registry.removeSingleMetric(name);
+    }
   };
+
   return attach(lockers, (source, call) => metrics.observeCall(source, call), unregister);
 }

@@ -78,6 +78,7 @@ function selectLocker(locks: LockService | Locker, backend = locks.name): Locker
     if (backend === locks.name) return locks;
     throw new LockOptionsError('backend', 'selects a backend of LockModule. Remove it when you check a plain Locker.');
   }
+
   const locker = getLocker(locks, backend, 'LockHealthIndicator');
   if (locker) return locker;
   throw new LockNotBoundError(
@@ -116,9 +117,11 @@ async function findOverdueJobs(locker: Locker, limitMs: number): Promise<{ job: 
   statuses.set(locker, status);
   await status.refresh();
   const delays = new Map<string, number>();
+
   for (const { label, overdueMs } of status.jobs) {
     const job = toLockLabels(locker.name, { label }).lock;
     if (overdueMs > limitMs) delays.set(job, Math.max(delays.get(job) ?? 0, Math.round(overdueMs)));
   }
+
   return [...delays].map(([job, overdueMs]) => ({ job, overdueMs }));
 }

@@ -8,11 +8,16 @@ import { checkItem } from './batch.items.js';
  * @throws LockUsageError if the call cannot be compared with others
  */
 export function describeArguments(name: string, key: string | readonly string[], args: readonly unknown[]): string {
-  if (typeof key !== 'string')
+  if (typeof key !== 'string') {
     throw new LockUsageError(`The key function of ${name} returned an array, but \`batch\` requires one key.`);
+  }
+
   const list = args.at(-1);
-  if (!Array.isArray(list))
+
+  if (!Array.isArray(list)) {
     throw new LockUsageError(`${name} has the option \`batch\`, so its last argument must be an array of items.`);
+  }
+
   for (const item of list) checkItem(name, item);
   const values = args.slice(0, -1).map((value, index) => {
     if (Object(value) !== value && typeof value !== 'symbol') return `${typeof value} ${String(value)}`;

@@ -23,8 +23,10 @@ export function checkItem(name: string, item: unknown): void {
   if (objects.some(isDeferred)) throw new LockUsageError(`${rule}, without a promise, an iterator or a stream.`);
   // After a rollback, MikroORM would take such an entity for stored, and a repeat would not insert it.
   if (objects.some(getTarget)) throw new LockUsageError(`${rule}, not MikroORM entities.`);
-  if (objects.length > MAX_OBJECTS)
+
+  if (objects.length > MAX_OBJECTS) {
     throw new LockUsageError(`${rule}, but one refers to more than ${MAX_OBJECTS} objects.`);
+  }
 }
 
 /** Returns a value that differs once an object in the items has changed. */
@@ -35,10 +37,12 @@ export function readProperties(items: readonly unknown[]): unknown[] {
 /** Returns the objects among `roots` and in them. It stops once it has found more than `limit`. */
 function listObjects(roots: readonly unknown[], limit = Infinity): object[] {
   const objects = new Set(roots.filter(isData));
+
   for (const parent of objects) {
     if (objects.size > limit) break;
     for (const value of listContents(parent).filter(isData)) objects.add(value);
   }
+
   return [...objects];
 }
 

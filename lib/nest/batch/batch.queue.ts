@@ -39,6 +39,7 @@ export class WaitingCall implements BatchMember, FifoEntry<WaitingCall> {
   /** Lets suspended calls wait again, in a group of their own, so that a bad item among them holds up no later call. */
   static resume(calls: readonly WaitingCall[]): void {
     const group = new Fifo<WaitingCall>();
+
     // Both `unshift()` and the place's `resume()` insert at the front, so going backwards keeps the order of the calls.
     for (const call of calls.toReversed()) {
       call.#group = group;
@@ -115,6 +116,7 @@ export class WaitingCall implements BatchMember, FifoEntry<WaitingCall> {
         this.leaveGroup();
         continue;
       }
+
       if (size + call.items.length > maxItems) break;
       call.leaveGroup();
       // Suspending fails if the call has left the queue or its `wait` has run out. The holder then leaves it alone.
@@ -123,6 +125,7 @@ export class WaitingCall implements BatchMember, FifoEntry<WaitingCall> {
       size += call.items.length;
       taken.push(call);
     }
+
     return taken;
   }
 

@@ -68,6 +68,7 @@ export class BatchRun {
   /** Runs under the lock, and returns the holder's own results. */
   async execute(lease: InternalLease): Promise<unknown> {
     this.#attempt = NOT_STARTED;
+
     try {
       const runTransaction = this.transaction.begin(() => this.#callMethod(lease));
       await runTransaction(lease);
@@ -76,6 +77,7 @@ export class BatchRun {
       if (!hasCommitted) return await this.#repeatOrThrow(lease, error);
       warnAfterCommit(error);
     }
+
     return this.holder.results;
   }
 

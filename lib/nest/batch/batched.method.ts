@@ -39,6 +39,7 @@ export function createBatchedMethod(locked: LockedMethod, method: Method): (self
   const { name, rule } = locked;
   const dataSource = rule.dataSource as string;
   const groupsByInstance = new WeakMap<object, Groups>();
+
   return async (self, args) => {
     const locker = getBoundLocker(self, rule.backendName, name);
     const transactions = getBoundTransactionRunner(self, name);

@@ -18,5 +18,6 @@ export function isDeadlock(thrown: unknown): boolean {
     // TypeORM, Sequelize and all others.
     error = driverError ?? original ?? cause;
   }
+
   return false;
 }

@@ -49,6 +49,7 @@ export class BackendView {
 
   async revoke({ key, id, reason }: RevokeRequest): Promise<RevokeResult> {
     this.#assertRevocable(key);
+
     try {
       return await this.locker.revoke(key.slice(this.#prefix.length), { ...this.#scope, id, reason });
     } finally {
@@ -114,8 +115,9 @@ export class BackendView {
   }
 
   #assertRevocable(key: string): void {
-    if (!this.#isVisible(key))
+    if (!this.#isVisible(key)) {
       throw new ForbiddenException(`This dashboard can only revoke keys that start with '${this.#prefix}'.`);
+    }
   }
 
   /** A chain can lead into another namespace. Those links stay, so that the chain keeps its shape. */

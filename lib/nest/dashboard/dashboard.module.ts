@@ -64,8 +64,11 @@ export class LockDashboardModule implements NestModule {
     validateRoute(options);
     assertKnownOptions(options, [...ROUTE_OPTIONS, 'inject', 'useFactory']);
     const { imports = [], inject = [], useFactory } = options;
-    if (typeof useFactory !== 'function')
+
+    if (typeof useFactory !== 'function') {
       throw new LockOptionsError('useFactory', 'must be a function that returns the settings of the dashboard.');
+    }
+
     const controller = createDashboardController(options);
     return {
       module: LockDashboardModule,

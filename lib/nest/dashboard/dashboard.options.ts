@@ -54,6 +54,7 @@ export const SETTINGS = ['allowRevoke', 'allNamespaces', 'limit'];
 /** Callers may not use TypeScript, and a circular import turns a guard class into `undefined`. */
 export function validateRoute(route: Partial<LockDashboardRoute> | undefined): void {
   const { guards, path, decorators = [] } = route ?? {};
+
   if (!Array.isArray(guards) || guards.length === 0) {
     throw new LockOptionsError(
       'guards',
@@ -61,17 +62,23 @@ export function validateRoute(route: Partial<LockDashboardRoute> | undefined): v
         'For example: LockDashboardModule.forRoot({ guards: [AdminGuard] }).',
     );
   }
+
   const invalid = guards.findIndex((guard) => !isGuard(guard));
+
   if (invalid >= 0) {
     throw new LockOptionsError(
       'guards',
       `has an invalid entry at index ${invalid}. Pass a class or an object with a canActivate() method.`,
     );
   }
-  if (path !== undefined && (typeof path !== 'string' || !/^\/?[\w.~-]+(\/[\w.~-]+)*\/?$/.test(path)))
+
+  if (path !== undefined && (typeof path !== 'string' || !/^\/?[\w.~-]+(\/[\w.~-]+)*\/?$/.test(path))) {
     throw new LockOptionsError('path', "must be a non-empty path without parameters, such as 'admin/locks'.");
-  if (!Array.isArray(decorators) || decorators.some((decorator) => typeof decorator !== 'function'))
+  }
+
+  if (!Array.isArray(decorators) || decorators.some((decorator) => typeof decorator !== 'function')) {
     throw new LockOptionsError('decorators', 'must be an array of class decorators.');
+  }
 }
 
 export function parseSettings(settings: LockDashboardSettings): ParsedSettings {

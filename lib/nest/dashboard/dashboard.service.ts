@@ -40,18 +40,22 @@ export class DashboardService implements OnModuleInit {
   }
 
   async revoke(body: unknown): Promise<RevokeResponse> {
-    if (!this.settings.allowRevoke)
+    if (!this.settings.allowRevoke) {
       throw new ForbiddenException('This dashboard is read-only. Set `allowRevoke` to enable revoking.');
+    }
+
     if (!isRevokeRequest(body)) {
       throw new BadRequestException(
         'The body must be JSON with the texts `backend`, `key`, `reason`, and `id` or `claimToken`. Check that the application parses JSON bodies on this route.',
       );
     }
+
     const view = this.getView(body.backend);
     const log = (subject: string, outcome: string): void =>
       this.logger.warn(
         `A dashboard user asked to revoke ${subject} ${quote(body.key)} in the backend ${quote(body.backend)}, with the reason ${quote(body.reason)}. Outcome: ${outcome}.`,
       );
+
     try {
       if ('claimToken' in body) {
         const owner = await view.revokeClaim(body);
@@ -59,13 +63,16 @@ export class DashboardService implements OnModuleInit {
         log(`the claim ${body.claimToken}${owner === undefined ? '' : ` of ${quote(owner)}`} on`, outcome);
         return { outcome, freeInMs: undefined };
       }
+
       const { outcome, freeInMs } = await view.revoke(body);
       log(`the grant ${body.id} of the lock`, outcome);
       return { outcome, freeInMs };
     } catch (error) {
       // The invalid key, ID, token or reason came from the request.
-      if (error instanceof LockOptionsError || error instanceof LockKeyError)
+      if (error instanceof LockOptionsError || error instanceof LockKeyError) {
         throw new BadRequestException(error.message, { cause: error });
+      }
+
       throw error;
     }
   }

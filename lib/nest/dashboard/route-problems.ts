@@ -18,10 +18,15 @@ export function* findRouteProblems(route: LockDashboardRoute, config: Applicatio
     isExcluded('/api/claims'),
     isExcluded('/api/revoke', RequestMethod.POST),
   ]);
-  if (config.getGlobalPrefix() && excluded.size > 1)
+
+  if (config.getGlobalPrefix() && excluded.size > 1) {
     yield `The dashboard's page cannot reach its data, because setGlobalPrefix() excludes only some of its routes. Exclude all of them: ['${path}', '${path}/${NESTJS.routeWildcard}'].`;
+  }
+
   const type = config.getVersioning()?.type;
   const isNeutral = [route.version ?? VERSION_NEUTRAL].flat().includes(VERSION_NEUTRAL);
-  if (!isNeutral && type !== VersioningType.URI && type !== VersioningType.CUSTOM)
+
+  if (!isNeutral && type !== VersioningType.URI && type !== VersioningType.CUSTOM) {
     yield "A browser cannot select the dashboard's `version`, because the application does not use URI versioning. Remove the option.";
+  }
 }

@@ -10,11 +10,13 @@ import { ForbiddenException, UnsupportedMediaTypeException } from '@nestjs/commo
 /** Refuses a request that a page of another origin has made. Clients such as curl send neither header, and pass. */
 export function assertSameOrigin(headers: IncomingHttpHeaders): void {
   const site = headers['sec-fetch-site'];
+
   if (site !== undefined) {
     // `none` means that the user opened the URL directly.
     if (site === 'same-origin' || site === 'none') return;
     throw new ForbiddenException('The dashboard does not accept requests from other sites.');
   }
+
   // Browsers send `Sec-Fetch-Site` only over HTTPS and to localhost.
   const { origin, host = headers[':authority'] } = headers;
   if (origin === undefined || (URL.canParse(origin) && new URL(origin).host === host)) return;
@@ -26,6 +28,7 @@ export function assertSameOrigin(headers: IncomingHttpHeaders): void {
 
 /** An HTML form cannot send JSON, so this also stops forms in browsers that send neither of the headers above. */
 export function assertJsonBody(headers: IncomingHttpHeaders): void {
-  if (!/^application\/json\s*(;|$)/i.test(headers['content-type'] ?? ''))
+  if (!/^application\/json\s*(;|$)/i.test(headers['content-type'] ?? '')) {
     throw new UnsupportedMediaTypeException('The Content-Type must be application/json.');
+  }
 }

@@ -62,15 +62,19 @@ export function Leader(key: string, { backend = DEFAULT_BACKEND, disabled = fals
     descriptor: TypedPropertyDescriptor<M>,
   ): void => {
     const name = formatMethodName(target, property);
+
     if (typeof descriptor.value !== 'function' || typeof target === 'function') {
       throw new LockUsageError(`@Leader cannot be used on ${name}. It only supports instance methods.`);
     }
+
     toStoreKey('', key);
+
     if (key.includes('<')) {
       throw new LockUsageError(
         `The @Leader key of ${name} cannot contain placeholders, because a leader method has no caller to supply arguments. Use a fixed key.`,
       );
     }
+
     withDecoratorContext('@Leader', name, () => {
       prepareLead(options);
       parseBoolean('disabled', disabled);
@@ -91,16 +95,19 @@ export function Leader(key: string, { backend = DEFAULT_BACKEND, disabled = fals
 export function getLeaderDefinitions(prototype: unknown): LeaderDefinition[] {
   const definitions: LeaderDefinition[] = [];
   const seen = new Set<string | symbol>();
+
   for (const current of listPrototypes(prototype)) {
     definitions.push(...getOwnDefinitions(current).filter(({ property }) => !seen.has(property)));
     for (const property of Reflect.ownKeys(current)) seen.add(property);
   }
+
   return definitions;
 }
 
 /** A lazily loaded module has no lifecycle hooks, so only the injection of a property reveals its instances. */
 function warnIfStarted(this: object, application: ModulesContainer): void {
   if (!startedApplications.has(application)) return;
+
   for (const { property } of getLeaderDefinitions(Object.getPrototypeOf(this))) {
     warnOnce(
       'leader-never-runs',

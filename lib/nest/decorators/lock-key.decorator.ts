@@ -21,6 +21,7 @@ const LOCK_KEY_PARAMETERS = Symbol('nestjs-locked:lock-key-parameters');
 export function LockKey(name: string): ParameterDecorator {
   return (target, property, position) => {
     const positions = property === undefined ? undefined : getLockKeyParameters(target, property);
+
     if (property === undefined || positions?.has(name)) {
       throw new LockUsageError(
         property === undefined
@@ -28,6 +29,7 @@ export function LockKey(name: string): ParameterDecorator {
           : `@LockKey('${name}') is used twice in the method ${String(property)}. Give each parameter a different name.`,
       );
     }
+
     Reflect.defineMetadata(LOCK_KEY_PARAMETERS, new Map(positions).set(name, position), target, property);
   };
 }

@@ -25,6 +25,7 @@ export function withDecoratorContext<T>(decorator: keyof typeof OWN_OPTIONS, tar
       // Node.js prints the stack of an uncaught error, and the stack has its own copy of the message.
       if (stack !== undefined) error.stack = stack.replace(message, () => error.message);
     }
+
     throw error;
   }
 }

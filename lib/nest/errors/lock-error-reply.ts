@@ -32,6 +32,7 @@ export function replyWithLockError(error: LockError, host: ArgumentsHost): unkno
   const { message, code, completed } = body;
   const outcome = completed === undefined ? {} : { completed };
   const reply = { status: 'error', message, code, ...outcome };
+
   switch (transport) {
     case 'rpc': {
       const suffix = completed === undefined ? '' : ` (completed: ${String(completed)})`;

@@ -28,6 +28,7 @@ export class LockErrorInterceptor implements NestInterceptor {
 
   #handleError(error: LockError, context: ExecutionContext): LockError {
     const transport = context.getType<string>();
+
     if (transport !== 'http') {
       // WebSocket gateways run global interceptors, but not global filters.
       const tagged = toNonHttpLockError(error, this.isGlobal && transport !== 'ws');
@@ -36,11 +37,14 @@ export class LockErrorInterceptor implements NestInterceptor {
       if (delivery?.followError(error, tagged)) markAsLogged(tagged);
       return tagged;
     }
+
     logLockError(error, context);
     const response = getRawResponse(context);
+
     if (response?.headersSent === false) {
       for (const [name, value] of Object.entries(lockErrorToHttp(error).headers)) response.setHeader(name, value);
     }
+
     return error;
   }
 }

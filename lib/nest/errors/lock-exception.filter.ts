@@ -29,10 +29,12 @@ export class LockExceptionFilter implements ExceptionFilter<LockError> {
   #sendHttpResponse(error: LockError, host: ArgumentsHost): void {
     const { httpAdapter } = this.adapterHost;
     const response: unknown = host.switchToHttp().getResponse();
+
     if (httpAdapter.isHeadersSent(response)) {
       httpAdapter.end(response);
       return;
     }
+
     const { status, headers, body } = lockErrorToHttp(error);
     for (const [name, value] of Object.entries(headers)) httpAdapter.setHeader(response, name, value);
     httpAdapter.reply(response, body, status);

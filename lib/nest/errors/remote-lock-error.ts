@@ -63,8 +63,11 @@ export class RemoteLockError extends LockError {
 export function readLockErrorReply(error: unknown): LockErrorReply | undefined {
   if (!isObject(error)) return undefined;
   if (error['status'] === 'error') return toReply(error['code'], error['completed']);
-  if (typeof error['code'] === 'number' && typeof error['details'] === 'string')
+
+  if (typeof error['code'] === 'number' && typeof error['details'] === 'string') {
     return readGrpcDetails(error['details']);
+  }
+
   return undefined;
 }
 

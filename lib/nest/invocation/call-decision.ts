@@ -70,6 +70,7 @@ export function decideCall({ fit, phase, outlived }: CallFacts): CallDecision {
   if (outlived === 'before the call') return 'begin later';
   if (fit === 'other client') return 'begin';
   const isJoinable = fit === 'joinable';
+
   switch (phase) {
     case 'running':
       if (isJoinable) return 'join';

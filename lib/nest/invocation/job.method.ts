@@ -24,6 +24,7 @@ const actionContext = new ContextSlot<{ readonly rule: JobRule; action: JobActio
 /** Runs a callback that calls the `once: 'tick'` method of `rule`. That call performs `action` instead of a tick. */
 export async function callWithAction(rule: JobRule, action: JobAction, callback: () => unknown): Promise<void> {
   const context: { rule: JobRule; action: JobAction | undefined } = { rule, action };
+
   try {
     await actionContext.run(context, callback);
   } finally {

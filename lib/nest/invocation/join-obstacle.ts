@@ -20,20 +20,27 @@ interface JoinRequest {
 export function findJoinObstacle(outer: UnitOfWork, request: JoinRequest): string | undefined {
   const { locker, settings, storeKeys, target } = request;
   const unfencedKey = storeKeys.find((storeKey) => !hasFenced(outer, locker, storeKey));
-  if (unfencedKey !== undefined)
-    return `The transaction has not fenced ${quote(unfencedKey)} on the backend '${locker.name}'. Add that key to the outer method, or call the inner one in afterCommit().`;
 
-  if (settings.reentrant === false)
+  if (unfencedKey !== undefined) {
+    return `The transaction has not fenced ${quote(unfencedKey)} on the backend '${locker.name}'. Add that key to the outer method, or call the inner one in afterCommit().`;
+  }
+
+  if (settings.reentrant === false) {
     return 'It has `reentrant: false`. Remove that option, or call it in afterCommit().';
+  }
 
   const hasLockedCallBetween = getLeaseScope() !== outer.call.leases;
-  if (hasLockedCallBetween)
+
+  if (hasLockedCallBetween) {
     return 'A locked call without `transaction` lies between them, and relies on a commit of its own. Make that call before or after the transaction.';
+  }
 
   const hasOtherFenceTable = outer.target?.table !== target.table;
   const lacksJoinedRepositories = target.joinRepositories && !outer.target?.joinRepositories;
-  if (hasOtherFenceTable || lacksJoinedRepositories)
+
+  if (hasOtherFenceTable || lacksJoinedRepositories) {
     return 'Call the outer fencedTransaction() without `table`, and with the `joinRepositories` of LockModule.';
+  }
 
   return undefined;
 }

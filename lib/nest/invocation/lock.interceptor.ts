@@ -30,12 +30,16 @@ export class LockInterceptor implements NestInterceptor {
 
     const { rule, getKey } = lock;
     const disconnectSignal = createDisconnectSignal(context);
+
     const runUnderLock: RunUnderLock = async (callback, signal) => {
       const locker = getLocker(this.locks, rule.backendName, context.getClass().name);
-      if (!locker)
+
+      if (!locker) {
         throw new LockNotBoundError(
           `@UseLock on ${context.getClass().name} cannot acquire its lock, because LockService was replaced by ${describeReplacement(this.locks)}`,
         );
+      }
+
       const args = [context];
       const resolveKeys = (): string | readonly string[] => checkBuiltKeys(getKey(context), args);
       const delivery = getDelivery(context);
@@ -47,6 +51,7 @@ export class LockInterceptor implements NestInterceptor {
         body: callback,
       });
     };
+
     // Unsubscribing does not stop a running handler, so the lock is held until the handler settles, even if the lease
     // is lost.
     const mayWrapPromise = !stopsOnUnsubscribe(context);

@@ -71,6 +71,7 @@ export class NestedCall {
     let comparison: Comparison;
     // The outer transaction must not end before the decision, nor between that and the join.
     outer.parts.pending.start();
+
     try {
       const target = await this.own.getTarget();
       const isSameClient = outer.target?.client === target.client;
@@ -84,6 +85,7 @@ export class NestedCall {
     } finally {
       outer.parts.pending.end();
     }
+
     return await locker.run(keys, settings, (held) => this.#beginOrRefuse(comparison, held));
   }
 
@@ -127,6 +129,7 @@ export class NestedCall {
     outer.parts.recordJoinedMethod();
     const runLocked = () => locker.run(keys, { ...settings, onBusy: 'throw' }, (held) => this.#runAsPart(held));
     const wait = (turn: Turn) => waitForTurn(turn, settings, getProbe(locker).context);
+
     try {
       return await outer.parts.inTurn(runLocked, storeKeys, wait);
     } catch (error) {
@@ -150,17 +153,23 @@ export class NestedCall {
   async #beginOrRefuse({ fit, obstacle, belongsInside }: Comparison, held: LeaseOrSet): Promise<unknown> {
     const { outer, name } = this;
     const decision = this.#decide(fit);
-    if (decision === 'refuse')
+
+    if (decision === 'refuse') {
       throw new LockUsageError(
         `A transaction is already open on this data source, and ${name} cannot join it. ${obstacle}`,
       );
+    }
+
     // A task of a batch's run may begin a transaction only once that run has committed, because a failed run repeats.
     const needsOutcomeOfBatch = outer.isBatch && !outer.acceptsParts;
     if (decision === 'begin later' || needsOutcomeOfBatch) await outer.waitUntilSettled();
     assertNotInFailedBatch(outer);
+
     // The call may be a credit whose debit was rolled back, but also a timer that records the failure. So it only warns.
-    if (belongsInside && outer.failure !== 'none')
+    if (belongsInside && outer.failure !== 'none') {
       outer.warn('fencing-call-after-rollback', `left a task running that called ${name} ${AFTER_ROLLBACK}`);
+    }
+
     return await this.own.begin(this.call.body)(held);
   }
 

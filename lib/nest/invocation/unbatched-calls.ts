@@ -32,6 +32,7 @@ class UnbatchedCalls {
     // One of the calls may have the lock.
     const waiters = this.#add(key, 1) - 1;
     if (waiters >= WAITERS_BEFORE_WARNING) this.#warn();
+
     try {
       return await call;
     } finally {

@@ -54,6 +54,7 @@ class KeyWait {
   async wait(key: string): Promise<void> {
     const stopWatchingSignal = this.#cancelOnAbort(key);
     this.#checkDeadline();
+
     try {
       await this.turn.started;
     } catch (error) {

@@ -56,12 +56,16 @@ export class ApplicationJobs implements OnModuleInit, OnApplicationBootstrap {
   async onModuleInit(): Promise<void> {
     for (const { instance, isSingleton } of discoverInstances(this.discovery)) {
       const prototype = Object.getPrototypeOf(instance) as Readonly<Record<string | symbol, unknown>>;
+
       for (const member of getLockedMethods(prototype)) {
         const { job } = member.rule;
-        if (job && !isOverridden(member, prototype[member.property]))
+
+        if (job && !isOverridden(member, prototype[member.property])) {
           await this.#register(instance, member, job, isSingleton);
+        }
       }
     }
+
     this.#markIntervalCalls();
     if (this.#withSharedKey.size === 0) return;
     this.#logger.warn(
@@ -73,11 +77,13 @@ export class ApplicationJobs implements OnModuleInit, OnApplicationBootstrap {
   onApplicationBootstrap(): void {
     if (this.#jobs.length === 0) return;
     const timers = new MountedTimers(this.discovery);
+
     for (const job of this.#jobs.splice(0)) {
       if (timers.isUnreadable(job.timer)) {
         this.#warnUnreadable(job);
         continue;
       }
+
       checkDirectCalls(job.entry);
       if (job.timer.kind === 'cron') this.#followCronJob(job, timers);
       else if (timers.hasInterval(job.timer)) this.#logFailure(this.#catchUp(job));
@@ -89,19 +95,23 @@ export class ApplicationJobs implements OnModuleInit, OnApplicationBootstrap {
     const currentMethod = (instance as Readonly<Record<string | symbol, () => unknown>>)[property];
     const timer = currentMethod && getDeclaredTimer(currentMethod);
     if (!timer) throw missingScheduleError(name);
+
     if (!isSingleton) {
       throw new LockUsageError(
         `${name} uses \`once: 'tick'\`, but its class is request-scoped or depends on a request-scoped provider. Make the class a singleton.`,
       );
     }
+
     const locker = getLocker(getBoundLockService(instance), member.rule.backendName, name);
     // LockService was replaced, probably by a mock. The method throws if it is called.
     if (!locker) return;
+
     if (timer.kind === 'interval' && !isValidInterval(timer.options.timeout)) {
       this.#logger.warn(
         `The @Interval of ${name} is ${String(timer.options.timeout)}, so the job is due every millisecond. Pass a number of milliseconds.`,
       );
     }
+
     const key = rule.getKey(instance);
     const call = (action: JobAction): Promise<void> =>
       callWithAction(rule, action, () => Reflect.apply(currentMethod, instance, []));
@@ -124,18 +134,24 @@ export class ApplicationJobs implements OnModuleInit, OnApplicationBootstrap {
   #addToTable(locker: Locker, fullKey: string, entry: MethodJobEntry): MethodJobEntry {
     const table = getJobTable(locker);
     const other = table.get(fullKey);
+
     if (!other) {
       table.set(fullKey, entry);
       return entry;
     }
+
     if (other.kind === 'method' && other.name === entry.name) {
       this.#withSharedKey.add(entry.name);
       return other;
     }
+
     const otherName = other.kind === 'method' ? other.name : `${JSON.stringify(fullKey)} (created at run time)`;
     const problem = `The jobs ${otherName} and ${entry.name} use the same key`;
-    if (other.kind !== 'method' || other.declaredKey === entry.declaredKey)
+
+    if (other.kind !== 'method' || other.declaredKey === entry.declaredKey) {
       throw new LockUsageError(`${problem}. Give each job its own key.`);
+    }
+
     // Release 3d77914 does not detect this conflict, and the applications that start with it must still start.
     this.#logger.warn(
       `${problem}, ${JSON.stringify(fullKey)}, once the namespace is applied. A tick that one of them has run also counts as done for the other. Give each job its own key.`,
@@ -162,11 +178,13 @@ export class ApplicationJobs implements OnModuleInit, OnApplicationBootstrap {
 
     timers.watchCronJob(instance, property, timer, (cronJob) => {
       wrapTimerTicks(cronJob, (fire) => runAsTimer(timer, fire));
+
       if (!isReadableCronJob(cronJob)) {
         entry.cronJobs.delete(timer.options);
         this.#warnUnreadable(job);
         return;
       }
+
       entry.cronJobs.set(timer.options, cronJob);
       mergeDroppedTicks(cronJob, () => scheduledJob?.onTickDropped());
       onNewSchedule(cronJob, () => {

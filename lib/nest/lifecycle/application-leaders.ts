@@ -24,14 +24,17 @@ export class ApplicationLeaders implements OnApplicationBootstrap {
   /** @throws LockUsageError if a `@Leader` method has no singleton instance with a LockService */
   onApplicationBootstrap(): void {
     startedApplications.add(this.modules);
+
     for (const { instance, isSingleton } of discoverInstances(this.discovery)) {
       for (const definition of getLeaderDefinitions(Object.getPrototypeOf(instance))) {
         const name = formatMethodName(instance, definition.property);
+
         if (!isSingleton) {
           throw new LockUsageError(
             `${name} is a @Leader, but its class is request-scoped or depends on a request-scoped provider. Make the class a singleton.`,
           );
         }
+
         this.#startElection(instance as LeaderInstance, definition, name);
       }
     }
@@ -43,10 +46,13 @@ export class ApplicationLeaders implements OnApplicationBootstrap {
     name: string,
   ): void {
     const locker = getLocker(getBoundLockService(instance), backendName, name);
-    if (!locker)
+
+    if (!locker) {
       throw new LockUsageError(
         `${name} is a @Leader, but NestJS did not create its instance, or LockService was replaced. Provide the class with useClass.`,
       );
+    }
+
     const election = locker.lead(key, { method: name, ...options }, (lease) => instance[property]?.(lease));
     election.catch((error: unknown) => {
       new Logger('nestjs-locked').error(error);

@@ -17,6 +17,7 @@ export function separateEventHandlers(discovery: DiscoveryService): void {
   for (const { instance, isSingleton } of discoverInstances(discovery)) {
     // Only the class is inspected, because some providers are proxies that throw when used outside a request.
     const members = Object(Object.getPrototypeOf(instance)) as object;
+
     if ('emitAsync' in members && 'prependAny' in members) {
       // The EventEmitter2 of @nestjs/event-emitter.
       intercept(instance, 'emit', callSeparately);
@@ -45,9 +46,11 @@ function callSeparately(args: unknown[], proceed: Method): unknown {
 function addListener(args: unknown[], add: Method): unknown {
   const [event, listener, , options] = args;
   if (typeof listener !== 'function' || !isNeverAwaited(listener, options)) return add(...args);
+
   const separate = function (this: unknown, ...values: unknown[]): unknown {
     return callSeparately(values, (listener as Method).bind(this));
   };
+
   // `off()` finds a wrapped listener by its `_origin`.
   Object.assign(separate, { _origin: (listener as { _origin?: unknown })._origin ?? listener });
   return add(event, separate, ...args.slice(2));

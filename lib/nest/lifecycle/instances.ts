@@ -13,6 +13,7 @@ interface Instance {
 /** Yields each provider and controller instance once, even if several modules provide it. */
 export function* discoverInstances(discovery: DiscoveryService): Generator<Instance> {
   const seen = new Set<unknown>();
+
   for (const wrapper of [...discovery.getProviders(), ...discovery.getControllers()]) {
     const instance = readInstance(wrapper);
     if (typeof instance !== 'object' || instance === null || seen.has(instance)) continue;

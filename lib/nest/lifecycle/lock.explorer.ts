@@ -76,6 +76,7 @@ export class LockExplorer implements OnModuleInit {
 
     // If several LockModules have different default Lockers, the right one for an instance is ambiguous.
     if (new Set(this.#getDefaultLockers()).size !== 1) return;
+
     for (const instance of instances) {
       if (typeof instance !== 'object' || instance === null) continue;
       for (const member of getLockedMethods(Object.getPrototypeOf(instance))) this.#bind(instance, member);
@@ -91,19 +92,23 @@ export class LockExplorer implements OnModuleInit {
     const graphqlOptions: unknown = wrappers.find(({ token }) => token === GRAPHQL_OPTIONS)?.instance;
     const hasCronJobs = runsCronJobs(wrappers);
     const warnings = new StartupWarnings();
+
     for (const wrapper of wrappers) {
       const target: unknown = wrapper.instance;
       if (typeof target !== 'object' || target === null) continue;
       const prototype: unknown = Object.getPrototypeOf(target);
+
       for (const member of getLockedMethods(prototype)) {
         const locks = getBoundLockService(target);
         const locker = getLocker(locks, member.rule.backendName, member.name);
         checkPreset(member, prototype as object, locks === undefined ? defaultLockers : [locker], warnings);
+
         if (locker) {
           checkMode(member, locker);
           warnings.checkMinHold(member, locker);
           if (hasCronJobs) warnings.checkCron(member, prototype as object, locker);
         }
+
         if (!locker && locks !== undefined) warnings.addReplacedService(member, locks);
         warnings.checkParameters(member, prototype as object);
         warnings.checkContractHandler(member, prototype as object);
@@ -113,9 +118,11 @@ export class LockExplorer implements OnModuleInit {
           isSingleton: wrapper.isDependencyTreeStatic(),
         });
       }
+
       for (const name of findUnlockedOverrides(prototype)) warnings.addUnlockedOverride(name);
       warnings.checkInterceptors(target);
     }
+
     warnings.log();
     await checkCaches(wrappers);
   }
@@ -135,8 +142,11 @@ export class LockExplorer implements OnModuleInit {
     if (locks !== undefined && locker === getDefaultLocker(this.locks)) return;
     // An instance can be rebound once its previous application has closed. Tests often reuse one instance in this way.
     const canBind = locks === undefined || locker?.isClosed;
-    if (canBind !== true)
+
+    if (canBind !== true) {
       throw new LockUsageError(formatBindError(name, 'is already bound to another running application'));
+    }
+
     if (!Object.isExtensible(instance)) throw new LockUsageError(formatBindError(name, 'is frozen'));
     bindLockService(instance, this.locks);
   }
@@ -192,15 +202,19 @@ async function checkMethod(member: LockedMember, locks: unknown, context: Method
   const locker = getLocker(locks, rule.backendName, name);
   const strict = locker && getProbe(locker).context.strict;
   if (rule.dataSource !== undefined) await getTransactionRunner(locks)?.checkDataSource(rule.dataSource, name, strict);
+
   if (rule.batch !== undefined) {
     checkBatchMethod(name, describeHandler(method, property, context.prototype.constructor), context.isSingleton);
     if (locker) checkBatchSettings(name, rule, locker, getTransactionRunner(locks));
   }
+
   if (rule.decorator === '@UseLock') checkHandler(member, context);
+
   if (rule.handlesOutages && handlesEvents(method, property, context.prototype.constructor)) {
     const message = `of ${name} is not allowed on an event handler, because the event would be lost. Remove the option.`;
     throw new LockOptionsError('onUnavailable', message);
   }
+
   const kind = describeRequestHandler(method);
   if (kind === undefined || rule.skippingOption === undefined) return;
   throw new LockOptionsError(
@@ -224,17 +238,24 @@ function checkHandler(
       : describeUninterceptedMethod(method, property, prototype.constructor);
   const usageError = (problem: string) => new LockUsageError(`@UseLock does not work on ${name}: ${problem}`);
   if (kind !== undefined) throw usageError(`it is ${kind}, which is called without interceptors. Use @Locked.`);
+
   // If the client disconnects, the pending Promise would continue without the lock, and a reconnect would start the
   // handler again.
-  if (isSseHandler(method) && returnsPromise(prototype, property, method))
+  if (isSseHandler(method) && returnsPromise(prototype, property, method)) {
     throw usageError('it is an @Sse handler that returns a Promise. Use @Locked.');
+  }
+
   if (isClassLevel) return;
+
   if (getHandlerLock(method)?.rule !== rule) {
     throw usageError('a decorator above it has replaced the method. Move @UseLock above that decorator.');
   }
+
   if (!isPlainMethod(method)) return;
+
   if (listContractRoutes(method, property, prototype).length > 0) {
     throw usageError(`it implements a router of ts-rest or oRPC. ${CONTRACT_HANDLER_FIX}`);
   }
+
   throw usageError('it is not a route, message handler or resolver. Use @Locked.');
 }

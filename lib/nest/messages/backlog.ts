@@ -107,6 +107,7 @@ class Backlog {
     if (!isUnacked) this.#waiting++;
     this.#unfinished++;
     const leave = (): void => this.#leave(id, queue, entry);
+
     try {
       const wait = { entry, queue, signal: entry.signal, deadline: entry.since + waitMs };
       if (queue.head !== entry) await this.#waitUntilFirst(attempt, wait);
@@ -131,6 +132,7 @@ class Backlog {
       this.#onIdle = () => idle.abort();
       await sleep(timeoutMs, { signal: idle.signal, keepAlive: true });
     }
+
     this.#isStopped = true;
     const reason = new LockShutdownError();
     const entries = [...this.#queues.values()].flatMap((queue) => [...queue]);
@@ -163,23 +165,29 @@ class Backlog {
         signal.removeEventListener('abort', wake);
         resolve();
       };
+
       const timer = deadline === Infinity ? undefined : systemClock.setTimer(wake, deadline - entry.since, true);
       entry.wake = wake;
       if (signal.aborted) wake();
       else signal.addEventListener('abort', wake);
     });
     const waitedMs = systemClock.mono() - entry.since;
+
     if (signal.aborted) {
       const error = new LockAbortedError({ ...this.#errorContext(attempt), cause: signal.reason });
       throw this.#refuse(attempt, error, waitedMs);
     }
+
     const { head } = queue;
     if (!head || head === entry) return;
     const { queues } = getProbe(this.locker);
     const firstCall = { ...head.settings, signal: head.signal };
+
     // During an outage the key is not known to be busy, so `onBusy` must not apply.
-    if (queue.failure !== undefined && !queues.waitsForBusyKey(attempt.storeKeys, firstCall))
+    if (queue.failure !== undefined && !queues.waitsForBusyKey(attempt.storeKeys, firstCall)) {
       throw this.#reportCall(attempt, queue.failure as Error, waitedMs);
+    }
+
     // The first event may still be waiting for a reply.
     const timeout = new LockTimeoutError(waitedMs, this.#errorContext(attempt));
     const error = queues.explainExpiry(attempt.storeKeys, firstCall, timeout, queue.wasBusyFor(entry));
@@ -188,10 +196,12 @@ class Backlog {
 
   async #acquireWithRetry(attempt: LockAttempt, wait: Wait, onStart: () => void): Promise<unknown> {
     const { entry, queue, signal, deadline } = wait;
+
     for (let retry = 0; ; retry++) {
       const waitMs = Math.min(MAX_LEASE_MS, Math.max(1, deadline - systemClock.mono()));
       const queuedMs = retry === 0 ? systemClock.mono() - entry.since : 0;
       const settings: Settings = { ...attempt.settings, waitMs, signal, queuedMs };
+
       try {
         return await attempt.run(settings, () => {
           queue.failure = undefined;
@@ -206,9 +216,12 @@ class Backlog {
         const isTimeout = error instanceof LockTimeoutError && queue.wasBusyFor(entry);
         if (!isTimeout && retry === 0) getMessageLog(this.locker).add(attempt.handler, 'delayed', error);
         queue.failure = isTimeout ? undefined : error;
+
         // An attempt waits for at most a day, so it can time out before the deadline.
-        if (now >= deadline)
+        if (now >= deadline) {
           throw isTimeout ? new LockTimeoutError(now - entry.since, this.#errorContext(attempt)) : error;
+        }
+
         const delayMs = jittered(exponentialDelay(retry, FIRST_RETRY_MS, MAX_RETRY_MS));
         await sleep(Math.min(delayMs, deadline - now), { signal, keepAlive: true });
         if (queue.failure !== undefined && systemClock.mono() >= deadline) throw error;

@@ -134,9 +134,13 @@ export class Delivery {
   async run(call: HandlerCall): Promise<unknown> {
     this.#enter();
     this.#refusals.delete(call.handler);
-    if ((this.message?.deliveryCount ?? 0) >= WARN_AT_DELIVERY_COUNT)
+
+    if ((this.message?.deliveryCount ?? 0) >= WARN_AT_DELIVERY_COUNT) {
       getMessageLog(call.locker).add(call.handler, 'redelivered');
+    }
+
     const progress = { hasKeys: false, hasStarted: false };
+
     try {
       const attempt = createAttempt(call, () => {
         progress.hasStarted = true;
@@ -153,11 +157,13 @@ export class Delivery {
         this.isEvent && (isUnansweredTimeout(error) || (isCutShort && this.message?.redeliversOnError));
       const settings: Settings = keepsEvent ? { ...call.settings, onBusy: 'throw' } : call.settings;
       const fallback = getFallback(error, settings);
+
       if (typeof fallback !== 'function') {
         // The sender of a request receives the error as its reply, so the request must not be delivered again.
         if (fallback === 'skip' || !this.isEvent) this.#refuse(call, error, 'ack');
         else this.#refuse(call, error, !progress.hasKeys || isPermanent(error) ? 'reject' : 'requeue');
       }
+
       return await handleRefusal(error, settings);
     } finally {
       this.#completionCheck?.onReleased();
@@ -195,9 +201,11 @@ export class Delivery {
     const isLimited = limitsWait || getLockerOptions(locker).wait !== undefined;
     const backlog = getBacklog(locker);
     const mayWait = this.isEvent && settings.waitMs > 0;
+
     if (this.message?.canRedeliver) {
       // A refusal costs a Kafka message nothing, but RabbitMQ can count each requeue towards a delivery limit.
       const usesBacklog = mayWait && !this.message.redeliversOnError;
+
       try {
         return await retainWhileWaiting(this.message, attempt, (retained) =>
           usesBacklog
@@ -210,6 +218,7 @@ export class Delivery {
         if (progress.hasStarted || !needsBacklog) throw error;
       }
     }
+
     if (!mayWait) return await attempt.run(settings, () => undefined);
     const waitMs = isLimited ? settings.waitMs : Infinity;
     if (!this.tcpSlot) return await backlog.run(attempt, waitMs);
@@ -226,18 +235,22 @@ export class Delivery {
   #leave(): void {
     const { message } = this;
     if (--this.#active > 0 || message?.redeliversOnError) return;
+
     for (const [handler, refusal] of this.#refusals) {
       if (refusal.canRedeliver) continue;
       this.#refusals.delete(handler);
       report(refusal, 'dropped');
     }
+
     const refusals = [...this.#refusals.values()];
     const settlement = PRECEDENCE.find((candidate) => refusals.some((refusal) => refusal.settlement === candidate));
     if (!message || settlement === undefined) return;
+
     const settle = (): void => {
       if (!message.settle(settlement)) return;
       for (const refusal of refusals) report(refusal, settlement === 'reject' ? 'rejected' : 'requeued');
     };
+
     // If the process exits first, the channel closes and the broker requeues the message.
     this.#settleTimer = setTimeout(settle, SETTLE_DELAY_MS).unref();
   }

@@ -56,6 +56,7 @@ export function createAttempt(call: HandlerCall, onHandlerStart: () => void): Lo
         onHandlerStart();
         return call.body(held);
       };
+
       return locker.run(keys, settings, call.wrap?.(start) ?? start);
     },
   };
@@ -86,6 +87,7 @@ export async function retainWhileWaiting(
     // The signal no longer ends a call that has its lock, for example while it begins a transaction.
     if (reassigned.signal.aborted) throw new LockAbortedError({ cause: reassigned.signal.reason });
   });
+
   try {
     return await run(retained);
   } finally {

@@ -46,6 +46,7 @@ class MessageLog {
       this.#counters.set(id, (counter = { handler, outcome, count: 0, lastError: error }));
       this.#schedule(id, counter, FIRST_LINE_MS);
     }
+
     counter.count++;
     counter.lastError = error;
   }
@@ -56,6 +57,7 @@ class MessageLog {
       clearTimeout(counter.timer);
       write(counter);
     }
+
     this.#counters.clear();
   }
 

@@ -54,6 +54,7 @@ export class ChannelTracker {
         return result;
       });
     }
+
     for (const method of ['ackAll', 'nackAll', 'recover'] as const) {
       addInterceptor(channel, method, (options, send) => {
         const result = send(...options);
@@ -61,6 +62,7 @@ export class ChannelTracker {
         return result;
       });
     }
+
     // The broker requeues the unsettled messages of a closed channel.
     channel.once('close', () => this.#remove([...this.#unsettled.keys()], false));
   }
@@ -89,13 +91,16 @@ export class ChannelTracker {
   /** Ends the waits early, because a graceful shutdown keeps the channel open until all handlers have ended. */
   beginClose(): void {
     this.#isClosing = true;
-    for (const { takenBackListeners } of this.#unsettled.values())
+
+    for (const { takenBackListeners } of this.#unsettled.values()) {
       for (const listener of takenBackListeners) listener();
+    }
   }
 
   /** @returns `false` if the message was already settled, or if the channel is closed and has thereby requeued it */
   settle(message: AmqpMessage, settlement: Settlement): boolean {
     if (!this.#unsettled.has(message.fields.deliveryTag)) return false;
+
     try {
       if (settlement === 'ack') this.channel.ack(message);
       else this.channel.nack(message, false, settlement === 'requeue');
@@ -104,6 +109,7 @@ export class ChannelTracker {
       if ((error as Error).name === 'IllegalOperationError') return false;
       throw error;
     }
+
     this.#settledHere.add(message.fields);
     return true;
   }

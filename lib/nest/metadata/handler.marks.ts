@@ -30,6 +30,7 @@ export function mayHaveHandlers(instance: object): boolean {
     if (Reflect.getMetadataKeys(method).length > 0) return true;
     if (owners.some((owner) => Reflect.getMetadataKeys(owner, property).some(isUnknownKey))) return true;
   }
+
   return false;
 }
 

@@ -30,14 +30,18 @@ export function parseJobOptions(
     if (catchUp === undefined) return undefined;
     throw new LockOptionsError('catchUp', "requires `once: 'tick'`. Add that option, or remove `catchUp`.");
   }
+
   if (once !== 'tick') throw new LockOptionsError('once', "must be 'tick'.");
   prepareJob(options);
+
   const getKey = (instance: unknown): string => {
     const key = resolveKeys(instance, []);
     if (typeof key === 'string') return key;
     throw new LockKeyError(`The key function of the job ${String(options.label)} returned an array. Return one key.`);
   };
+
   const optionsByLocker = new WeakMap<Locker, JobOptions>();
+
   const getOptions = (locker: Locker): JobOptions => {
     const known = optionsByLocker.get(locker);
     if (known) return known;
@@ -47,5 +51,6 @@ export function parseJobOptions(
     optionsByLocker.set(locker, merged);
     return merged;
   };
+
   return { getKey, getOptions, options, catchUpMs: catchUp === undefined ? 0 : parseDuration('catchUp', catchUp) };
 }

@@ -105,11 +105,14 @@ export class LockRule {
       onLost: options.onLost ?? (this.dataSource === undefined ? undefined : 'return'),
     };
     this.mode = prepare(this.#options).mode;
-    if (this.mode === 'shared' && this.dataSource !== undefined)
+
+    if (this.mode === 'shared' && this.dataSource !== undefined) {
       throw new LockOptionsError(
         'transaction',
         "requires an exclusive lock, because the fencing check cannot order concurrent holders. Remove `mode: 'shared'` or `permits`.",
       );
+    }
+
     const jobOptions = {
       ...options,
       ...(onBusy === undefined ? {} : { onBusy }),
@@ -149,6 +152,7 @@ export class LockRule {
   /** Returns what a message handler needs to acquire the lock itself, instead of calling {@link run}. */
   describeCall(locker: Locker, call: CallDetails, resolveKeys: CallDescription['resolveKeys']): CallDescription {
     const { settings, limitsWait } = this.#resolve(locker);
+
     try {
       return { locker, settings: this.getCallSettings(locker, call), limitsWait, resolveKeys };
     } catch (error) {
@@ -156,6 +160,7 @@ export class LockRule {
       const fail = (): never => {
         throw error;
       };
+
       return { locker, settings, limitsWait, resolveKeys: fail };
     }
   }
@@ -180,10 +185,12 @@ export class LockRule {
   getCallSettings(locker: Locker, { signal, args, self }: CallDetails): Settings {
     let settings = this.getSettings(locker);
     const getPermits = this.#getPermits;
+
     if (getPermits) {
       const permits = resolveOnInstance(getPermits, self, args, this.label);
       settings = { ...settings, permits: parsePermits(permits, settings.label) };
     }
+
     const onBusy = this.#onBusy;
     if (onBusy) settings = { ...settings, onBusy: (busy) => onBusy.call(self, busy, ...args) };
     const onUnavailable = this.#onUnavailable;

@@ -22,6 +22,7 @@ export function parseBatchOption(
   const fail = (problem: string): never => {
     throw new LockOptionsError('batch', problem);
   };
+
   if (decorator !== '@Locked') fail('is only for @Locked.');
   if (!Number.isSafeInteger(batch) || batch < 1) fail('must be a whole number of items, at least 1.');
   if (once !== undefined) fail('cannot be combined with `once`, because a job has no items. Remove one of them.');

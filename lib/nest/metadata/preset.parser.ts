@@ -29,10 +29,12 @@ function parsePreset(path: string, preset: unknown): PresetTimes {
   );
   assertValidTimes(path, Object.fromEntries(entries));
   const times: Record<string, number | false> = {};
+
   for (const [option, value] of entries) {
     assertDefined(`${path}.${option}`, value);
     times[option] = value === false ? value : parseDuration(option, value);
   }
+
   return times;
 }
 

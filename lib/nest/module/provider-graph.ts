@@ -24,10 +24,12 @@ export function listDependencies(dependent: ProviderWrapper): ProviderWrapper[] 
 /** Returns the providers that this one depends on, directly or through others. */
 export function listAllDependencies(dependent: ProviderWrapper): ProviderWrapper[] {
   const found = new Set(listDependencies(dependent));
+
   // The loop also visits the entries that it adds.
   for (const provider of found) {
     for (const dependency of listDependencies(provider)) found.add(dependency);
   }
+
   return [...found];
 }
 
@@ -80,6 +82,7 @@ function findExport(
     const provider = own ?? findExport(listReexports(current), token, visited);
     if (provider) return provider;
   }
+
   return undefined;
 }
 

@@ -44,11 +44,13 @@ export class MarkLocks {
   /** Acquires the key for `ttl` ms if it is free. Not reentrant: it also fails for the current holder. */
   async acquire(key: string, owner: string, ttl: number): Promise<Acquired> {
     const ttlMs = parseDuration('ttl', ttl, { min: 1 });
+
     const decide = (snapshot: GrantSnapshot): Decision<Acquired> => {
       if (snapshot.active) return { result: { acquired: false } };
       const write = { token: getNextToken(snapshot), endsAt: snapshot.now + ttlMs, owner: hash(owner) };
       return { result: { acquired: true, fencingToken: write.token }, write };
     };
+
     const acquired = await updateOrCancel(this.marks, toMarkKey(this.namespace, key), decide, this.isClosed);
     return acquired ?? { acquired: false };
   }

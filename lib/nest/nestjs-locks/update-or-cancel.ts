@@ -36,9 +36,11 @@ export async function updateOrCancel<T>(
         const write = { grant, texts: [expected, text] };
         void retryDuringOutage(() => cancel(marks, key, write), expiresAt, isClosed);
       }
+
       throw error;
     }
   };
+
   return await new GrantStore({ read: (key) => marks.read(key), replace }).update(markKey, (snapshot) => {
     const decision = decide(snapshot);
     grant = decision.write;
@@ -58,6 +60,7 @@ async function cancel(marks: MarkStore, markKey: string, { grant, texts }: Uncon
     isAffected = texts.includes(mark.text);
     return mark;
   };
+
   const grants = new GrantStore({ read, replace: (...change) => marks.replace(...change) });
   await grants.update(markKey, () => ({ result: undefined, ...(isAffected && { write: { ...grant, endsAt: 0 } }) }));
 }

@@ -20,10 +20,12 @@ export function atEndOfIteration(callback: () => void): () => void {
 
 function scheduleCallbacks(): Set<() => void> {
   const scheduled = new Set<() => void>();
+
   const runAll = (): void => {
     callbacks = undefined;
     for (const callback of scheduled) callback();
   };
+
   if ('bun' in process.versions) setImmediate(runAll);
   else new MessageChannel().port1.once('close', runAll).close();
   return scheduled;

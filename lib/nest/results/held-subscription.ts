@@ -72,6 +72,7 @@ export class HeldSubscription {
 
   #onValue(value: unknown): void {
     this.#isMethodRunning = false;
+
     // The subscriber has left while the method was running, so nothing will read this value.
     if (this.subscriber.closed) {
       getStream(value)?.destroy();
@@ -79,6 +80,7 @@ export class HeldSubscription {
       this.#release();
       return;
     }
+
     const consumed = waitUntilConsumed(value, this.held, this.streaming);
     if (consumed) this.#pendingReads.push(consumed);
     else if (this.#scope) checkResult(value, this.#scope.leases);
@@ -89,10 +91,12 @@ export class HeldSubscription {
     // `takeUntil()` reports a stop as a completion.
     if (this.#isStopped) return;
     this.#hasCompleted = true;
+
     if (this.#pendingReads.length === 0) {
       this.#release();
       return;
     }
+
     // Complete before the release, because the consumer only starts to read the emitted streams after completion.
     runAsFollowUp(() => this.subscriber.complete(), this.#scope);
     void Promise.all(this.#pendingReads).then(() => this.#release());

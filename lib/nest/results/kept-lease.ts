@@ -80,17 +80,20 @@ export class KeptLease {
   readonly runSubscription: RunUnderLock = async (subscribe, signal) => {
     // As with an acquisition, nothing is emitted before subscribe() has returned.
     await Promise.resolve();
+
     if (this.#state === 'offered' && canContinue(this.#leases) && this.#isInsideHolders()) {
       this.#take();
       signal?.addEventListener('abort', this.#lingerUntilReleased);
       const start = (): unknown => this.#runAfterNestedCalls(() => subscribe(this.held), signal);
       this.#end(runWithLeases(this.#locker, this.#leases, start));
+
       try {
         return await this.lockedRun;
       } finally {
         signal?.removeEventListener('abort', this.#lingerUntilReleased);
       }
     }
+
     // If the method's lease was lost, this throws or not, as `onLost` says. Once the leases are taken, the call's outcome
     // belongs to the subscriber that took them.
     if (this.#state !== 'taken') await this.lockedRun;
@@ -118,10 +121,12 @@ export class KeptLease {
   readonly #lingerUntilReleased = (): void => {
     const stopLingering = startLingering(this.#leases);
     const cancelLimit = atEndOfIteration(stopLingering);
+
     const onReleased = (): void => {
       cancelLimit();
       stopLingering();
     };
+
     this.lockedRun.then(onReleased, onReleased);
   };
 

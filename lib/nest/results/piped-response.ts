@@ -20,9 +20,11 @@ function watchSource(source: EventEmitter, ended: AbortSignal): void {
   // The subscriber of a locked Observable runs in the holder's async context, but is not locked code.
   const leases = searchHeld((scope) => (scope.isReentrant || isFollowUpOf(scope) ? undefined : scope.leases));
   if (!leases || ended.aborted || watchedSources.has(source)) return;
+
   const onEnd = (): void => {
     if (leases.every(({ state }) => state === 'released')) warnAboutUnfinishedWork('a piped response', leases);
   };
+
   watchedSources.add(source);
   source.once('end', onEnd);
   ended.addEventListener('abort', () => {

@@ -30,19 +30,24 @@ export function onResponseEnd(raw: RawResponse, listener: () => void): () => voi
   const stream = typeof raw.stream?.once === 'function' ? raw.stream : undefined;
   // A pipelined HTTP/1.1 response has no socket until the earlier ones are sent, so it does not see the socket close.
   const socket = raw.socket === null && raw.req?.socket instanceof Socket ? raw.req.socket : undefined;
+
   if (raw.destroyed || stream?.closed || stream?.destroyed || socket?.destroyed) {
     listener();
     return () => undefined;
   }
+
   const socketListeners = socket && getCloseListeners(socket).add(listener);
+
   const onFinish = (): void => {
     socketListeners?.delete(listener);
     listener();
   };
+
   // 'close' also fires after a complete response, when nothing is waiting any more. Without a socket, as on AWS Lambda,
   // only 'finish' fires.
   (stream ?? raw).once('close', listener);
   raw.once('finish', onFinish);
+
   return () => {
     socketListeners?.delete(listener);
     (stream ?? raw).removeListener('close', listener);

@@ -35,6 +35,7 @@ export function waitUntilConsumed(
     const end = (): void => {
       resolve();
     };
+
     onAbort(disconnectSignal, () => {
       if (!isAsyncGenerator(result)) end();
       // The generator may still be running. `return()` is queued and only settles after the current step.
@@ -94,8 +95,10 @@ function onAbort(signal: AbortSignal, listener: (reason: Error) => void): () => 
   const aborted = () => {
     listener(signal.reason as Error);
   };
+
   if (signal.aborted) aborted();
   else signal.addEventListener('abort', aborted);
+
   return () => {
     signal.removeEventListener('abort', aborted);
   };

@@ -28,6 +28,7 @@ export function promiseOrObservable(
       const member: unknown = Reflect.get(observable, name);
       return typeof member === 'function' ? (member.bind(observable) as unknown) : member;
     };
+
     return [name, { get, configurable: true }];
   });
   return Object.defineProperties(promise, Object.fromEntries(descriptors) as PropertyDescriptorMap);

@@ -33,9 +33,11 @@ const LIMITS: Readonly<Record<CronFieldName, readonly [min: number, max: number]
 /** @throws LockOptionsError if the expression is invalid */
 export function parseCronExpression(expression: string): CronFields {
   const texts = splitFields(expression);
+
   const fail = (problem: string): never => {
     throw new LockOptionsError('cron', `is not a valid cron expression: ${JSON.stringify(expression)} ${problem}.`);
   };
+
   if (texts.length !== 6) fail('must have five or six fields');
   return createCronFields((name, index) =>
     String(texts[index])

@@ -27,6 +27,7 @@ export function findMatch(fields: CronFields, from: number): number | undefined 
     if (unitMs === undefined) return time;
     time = (Math.floor(time / unitMs) + 1) * unitMs;
   }
+
   return undefined;
 }
 

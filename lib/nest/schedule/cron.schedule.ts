@@ -108,6 +108,7 @@ function findLastTick(cron: Cron, at: number): number | undefined {
     if (later <= at) tick = later;
     else end = middle;
   }
+
   return tick;
 }
 
@@ -117,6 +118,7 @@ function findRecentTick(cron: Cron, at: number): number | undefined {
     const tick = findNextTick(cron, at - rangeMs) ?? Infinity;
     if (tick <= at) return tick;
   }
+
   return undefined;
 }
 

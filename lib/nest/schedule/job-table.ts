@@ -59,11 +59,13 @@ export async function runJob(locker: Locker, key: string, options: RunJobOptions
   assertKnownOptions(options, ['wait', 'signal', 'namespace']);
   const fullKey = getFullKey(locker, key, options);
   const entry = getJobTable(locker).get(fullKey) ?? finders.get(locker)?.(fullKey);
+
   if (!entry) {
     throw new LockUsageError(
       `This application has no job with the key ${JSON.stringify(fullKey)} on the backend '${locker.name}'. Check the key and the \`namespace\`, and call runJob() after the application has started.`,
       { key: fullKey },
     );
   }
+
   await entry.runNow({ wait: options.wait, signal: options.signal });
 }

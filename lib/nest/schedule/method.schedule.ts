@@ -115,5 +115,6 @@ function findShortestInterval(schedule: Schedule | undefined): number | undefine
     if (next !== undefined) shortest = Math.min(shortest ?? Infinity, next - previous);
     previous = next;
   }
+
   return shortest;
 }

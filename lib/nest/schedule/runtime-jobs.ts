@@ -52,8 +52,11 @@ const lockedCronJobs = new WeakSet<cron.CronJobLike>();
 /** Implements `LockService.scheduleJob`. */
 export function scheduleJob(locker: Locker, key: string, options: ScheduleJobOptions, work: JobWork): ScheduledJob {
   assertKnownOptions(options, ['cron', 'timeZone', 'every', ...OPTION_NAMES]);
-  if (typeof work !== 'function')
+
+  if (typeof work !== 'function') {
     throw new LockUsageError('scheduleJob() requires a callback. Call scheduleJob(key, options, callback).');
+  }
+
   const { cron: expression, timeZone, every: period, ...jobOptions } = options;
   const schedule = createSchedule(expression, timeZone, period);
   const runtimeJob = new RuntimeJob(locker, key, jobOptions, () => schedule, work);
@@ -61,10 +64,12 @@ export function scheduleJob(locker: Locker, key: string, options: ScheduleJobOpt
   const { job } = runtimeJob;
   const { signal } = job;
   job.setWaitForCompletion(false);
+
   const stopTimer = (): void => {
     timer.stop();
     signal.removeEventListener('abort', stopTimer);
   };
+
   signal.addEventListener('abort', stopTimer);
   if (signal.aborted) stopTimer();
   const handle = runtimeJob.register(stopTimer, () => {
@@ -85,14 +90,19 @@ export function lockCronJob(
 ): ScheduledJob {
   assertKnownOptions(options, OPTION_NAMES);
   const callbacks = cron.getCallbacks(cronJob);
-  if (lockedCronJobs.has(cronJob))
+
+  if (lockedCronJobs.has(cronJob)) {
     throw new LockUsageError('lockCronJob() was already called for this CronJob. Create a new CronJob.', { key });
+  }
+
   const getSchedule = (): Schedule => cron.getCronJobSchedule(cronJob);
   const runtimeJob = new RuntimeJob(locker, key, options, getSchedule, () => callbacks.run(), callbacks.errorHandler);
   lockedCronJobs.add(cronJob);
+
   const stopTimer = (): void => {
     if (cron.isTimerActive(cronJob)) void cronJob.stop();
   };
+
   const handle = runtimeJob.register(stopTimer, stopTimer);
   cron.setCallback(cronJob, () => runtimeJob.ring());
   const { job } = runtimeJob;
@@ -108,8 +118,11 @@ function createSchedule(expression: unknown, timeZone: string | undefined, perio
     if (schedule.nextDue(Date.now()) !== undefined) return schedule;
     throw new LockOptionsError('cron', `is never due: ${JSON.stringify(expression)}. Check its day and month.`);
   }
-  if (expression !== undefined || period === undefined)
+
+  if (expression !== undefined || period === undefined) {
     throw new LockOptionsError('cron', 'must be a cron expression, unless `every` is set. Set exactly one of the two.');
+  }
+
   if (timeZone !== undefined) throw new LockOptionsError('timeZone', 'only applies to `cron`. Remove it.');
   return every(parseDuration('every', period, { min: 1 }));
 }
@@ -135,8 +148,11 @@ class RuntimeJob {
     this.#fullKey = getFullKey(locker, key, options);
     locker.prepare(this.#options);
     const other = getJobTable(locker).get(this.#fullKey);
-    if (other?.kind === 'method')
+
+    if (other?.kind === 'method') {
       throw new LockUsageError(`The job ${other.name} already uses this key. Give each job its own key.`, { key });
+    }
+
     if (!locker.backend.marks) {
       const message = `'${locker.backend.name}' does not support marks, which a scheduled job needs. Use another backend.`;
       throw new LockOptionsError('backend', message);
@@ -157,12 +173,14 @@ class RuntimeJob {
     if (previous?.kind === 'runtime') previous.handOver();
     this.#entry = { kind: 'runtime', handOver, runNow: (options) => this.job.runNow(this.work, options) };
     table.set(this.#fullKey, this.#entry);
+
     const stop = (): void => {
       if (!this.#isRegistered()) return;
       table.delete(this.#fullKey);
       stopTimer();
       job.remove();
     };
+
     return { key: this.#fullKey, stop };
   }
 
@@ -189,6 +207,7 @@ class RuntimeJob {
         const message = `The CronJob for ${JSON.stringify(this.#fullKey)} was started again after its job was stopped or replaced, so it does not run. Create a new CronJob.`;
         throw new LockUsageError(message, { key: this.#fullKey });
       }
+
       await detached(() => action(this.job));
     } catch (error) {
       if (this.onError) this.onError(error);

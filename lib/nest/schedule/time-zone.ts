@@ -33,6 +33,7 @@ export function parseZone({ timeZone, utcOffset }: CronZone): OffsetAt {
     if (timeZone == null && Number.isFinite(offset)) return () => offset;
     throw new LockOptionsError('utcOffset', 'must be a number of minutes, and cannot be combined with `timeZone`.');
   }
+
   if (timeZone == null || MACHINE_ZONE.test(timeZone)) return (at) => -new Date(at).getTimezoneOffset() * MINUTE_MS;
   // `GMT+3` is not accepted, because the zone `Etc/GMT+3` has the opposite sign.
   if (/^utc/i.test(timeZone) && FIXED_OFFSET.test(timeZone)) return () => parseOffset(timeZone);
@@ -64,5 +65,6 @@ export function findOffsetChange(offsetAt: OffsetAt, from: number, to: number): 
     if (offsetAt(middle) === oldOffset) low = middle;
     else high = middle;
   }
+
   return { at: high, oldOffset, newOffset };
 }

@@ -28,6 +28,7 @@ export async function checkBackend(locker: Locker, probe: () => Promise<unknown>
  */
 async function waitForSchema(locker: Locker, probe: () => Promise<unknown>): Promise<void> {
   const deadline = performance.now() + MIGRATION_TIMEOUT_MS;
+
   for (let hasLogged = false; ; hasLogged = true) {
     try {
       await probe();
@@ -36,10 +37,13 @@ async function waitForSchema(locker: Locker, probe: () => Promise<unknown>): Pro
       const shouldRetry = error instanceof LockBackendError && error.unprepared && performance.now() < deadline;
       if (!shouldRetry) throw error;
     }
-    if (!hasLogged)
+
+    if (!hasLogged) {
       new Logger('nestjs-locked').log(
         `The lock backend '${locker.name}' is missing a table. Waiting up to ${String(MIGRATION_TIMEOUT_MS / 1000)} s in case a migration is running.`,
       );
+    }
+
     await sleep(POLL_INTERVAL_MS);
   }
 }

@@ -191,10 +191,12 @@ export class LockService {
       // An auto-mock returns a value for every property, but it cannot have the private field.
       return typeof self === 'object' && self !== null && #lockers in self ? self : undefined;
     };
+
     getLocker = (value, backendName, usedBy) => {
       const service = unwrapService(value);
       return service && requireLocker(service.#lockers, backendName, usedBy);
     };
+
     getTransactionRunner = (value) => {
       const service = unwrapService(value);
       return service && service.#transactions;
@@ -209,12 +211,14 @@ export class LockService {
 export function describeReplacement(value: unknown): string {
   // An auto-mock returns a value for every property, but never `true`.
   const isFromAnotherCopy = (value as { [BRAND]?: unknown } | null | undefined)?.[BRAND] === true;
+
   if (isFromAnotherCopy) {
     return (
       'the LockService of another copy of nestjs-locked. Check `npm ls nestjs-locked` for duplicates, ' +
       'and load the package with either import or require, not both.'
     );
   }
+
   return "another object, probably a mock. In tests, use provideFakeLocks() from 'nestjs-locked/testing'.";
 }
 

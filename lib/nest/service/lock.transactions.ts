@@ -70,6 +70,7 @@ export class ApplicationTransactionRunner implements TransactionRunner, OnApplic
     this.#startupChecks = new TransactionStartupChecks(this.#sources, this.#detector);
     this.#mikroOrm = new MikroOrmManagers(new ScopedProviders(moduleRef));
     this.#detector.addProbe(() => clientScopes.findOpen() !== undefined);
+
     for (const [name, client] of parseClients(options.transactions)) {
       this.#mikroOrm.addIfManager(name, client.client);
       this.#sources.addClient(name, client);
@@ -91,10 +92,12 @@ export class ApplicationTransactionRunner implements TransactionRunner, OnApplic
     usedBy?: string,
   ): Promise<unknown> {
     const source = this.#sources.findLoaded(dataSource);
+
     if (!source) {
       const loading = this.#sources.load(dataSource, '@Locked');
       return loading.then(() => this.run(dataSource, held, callback, instance, usedBy));
     }
+
     const tick = getTick(held);
     const runTransaction = () => source.run(held, tick === undefined ? undefined : new Date(tick), callback, usedBy);
     return this.#mikroOrm.runWithInjectedManager(dataSource, instance, runTransaction);

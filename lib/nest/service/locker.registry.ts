@@ -78,6 +78,7 @@ export class LockerRegistry {
   /** Forgets the Lockers that a failed lazy import has closed or could not create, so that the import can be repeated. */
   async forgetFailed(): Promise<void> {
     if (!this.#hasStarted) return;
+
     for (const entry of this.#entries) {
       const [result] = await Promise.allSettled([entry.locker]);
       const hasFailed = result.status === 'rejected' || (result.value.isClosed && !this.#provided.has(result.value));

@@ -32,6 +32,7 @@ export async function openLockers(
 ): Promise<Lockers> {
   const presets = parsePresets(options.presets);
   const lockers = new Map<string, Locker>();
+
   try {
     for (const [name, config] of getBackendConfigs(options, names)) {
       const lockOptions = {
@@ -41,6 +42,7 @@ export async function openLockers(
       };
       lockers.set(name, await registry.open({ name, source: config.backend, options: lockOptions }, openBackend));
     }
+
     await Promise.all([...lockers.values()].map((locker) => checkBackend(locker, () => locker.ping())));
     addPresets([...lockers.values()], presets);
     registry.markProvided(lockers.values());
@@ -60,31 +62,39 @@ function getBackendConfigs(
   names: readonly string[],
 ): Map<string, StoreOptions> {
   if (backend === undefined && backends === undefined) throw new LockOptionsError('backend', UNDEFINED_BACKEND);
+
   if (backend !== undefined && backends !== undefined) {
     throw new LockOptionsError(
       'backend',
       "cannot be combined with `backends`. Remove it, or move it into `backends` under the name 'default'.",
     );
   }
+
   const configs = new Map<string, StoreOptions>();
+
   for (const [name, config] of Object.entries(backends ?? { [DEFAULT_BACKEND]: backend })) {
     if (config !== undefined) configs.set(name, isStoreOptions(config) ? config : { backend: config });
   }
+
   for (const [name, config] of configs) assertNoPresets(name, config);
   const missing = names.find((name) => !configs.has(name));
+
   if (missing !== undefined) {
     throw new LockOptionsError(
       'backends',
       `has no backend named '${missing}'. Add one, or if it comes from an environment variable, check that the variable is set.`,
     );
   }
+
   const unlisted = [...configs.keys()].find((name) => !names.includes(name));
+
   if (unlisted !== undefined) {
     throw new LockOptionsError(
       'names',
       `must list '${unlisted}', which is in \`backends\`. Otherwise that backend cannot be injected.`,
     );
   }
+
   return configs;
 }
 

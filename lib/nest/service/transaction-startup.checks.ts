@@ -42,6 +42,7 @@ export class TransactionStartupChecks {
     );
     // The application's queries may have no timeout, and an unresponsive database must not block the startup.
     await withTimeout(Promise.all(tableChecks), OPERATION_TIMEOUT_MS);
+
     for (const { source, strict } of this.#strictUses) {
       strict.checkFindings(source);
       strict.checkFindings(source.getTarget().client as object);

@@ -44,6 +44,7 @@ export class DelayMonitor {
       const method = member.bind(target) as (...args: unknown[]) => Promise<unknown>;
       return methods.includes(name as keyof T) ? (...args: unknown[]) => this.measure(() => method(...args)) : method;
     };
+
     // The Proxy has an empty target, because it could not replace the methods of a frozen one.
     return new Proxy({} as T, { get, has: (_view, name) => name in target });
   }

@@ -58,6 +58,7 @@ export function describeLockBackend(
         for (const [rule, check] of Object.entries(rules)) {
           runner.it(rule, async () => {
             const context = new RuleContext(await make());
+
             try {
               await context.connect();
               await context.run(check);

@@ -51,6 +51,7 @@ export const freedRules: Rules = {
         ignoreRejection(waitUntilFreed(context, context.clientB, cancellation)),
       );
     }
+
     assert.ok(woken < 20, `freed() resolved ${String(woken)} times within 200 ms although the key was held`);
   },
 

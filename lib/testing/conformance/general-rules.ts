@@ -29,11 +29,14 @@ export const generalRules: Rules = {
 
   'treats edge-case keys as distinct': async (context) => {
     const holds = new Map<string, Hold>();
+
     for (const key of EDGE_CASE_KEYS) {
       holds.set(key, await context.expectGrant(context.clientA, { key }));
     }
+
     for (const key of EDGE_CASE_KEYS) await context.expectBusy(context.clientB, { key });
     for (const hold of holds.values()) assert.equal(await hold.release({ used: 1 }), true);
+
     for (const key of EDGE_CASE_KEYS) {
       const hold = await context.expectGrant(context.clientB, { key });
       await hold.release({ used: 1 });

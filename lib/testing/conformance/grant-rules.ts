@@ -44,11 +44,13 @@ export const grantRules: Rules = {
     const holder = await context.expectGrant(context.clientA);
     const cancellation = new AbortController();
     const first = context.acquire(context.clientB, { mayWait: true, signal: cancellation.signal });
+
     if (context.clientB.waits) {
       const early = await Promise.race([first, sleep(50)]);
       assert.equal(early, undefined, 'acquire() returned without waiting although `waits` is true');
       cancellation.abort();
     }
+
     assert.ok(isBusy(await context.expectSoon('acquire() to return', first)));
     if (!context.clientB.waits) return;
     const queued = context.acquire(context.clientB, { mayWait: true });
@@ -107,8 +109,10 @@ async function contend(
   history: { holders: number; grants: number; next: bigint },
 ): Promise<void> {
   const turns = Math.min(4, client.maxTurns);
+
   for (let attempt = 0; attempt < 40; attempt++) {
     const hold = await context.acquire(client, { turns });
+
     if (!isBusy(hold)) {
       const used = 1 + Math.floor(Math.random() * hold.count);
       assert.equal(++history.holders, 1, 'two callers held the key at the same time');
@@ -120,6 +124,7 @@ async function contend(
       history.holders--;
       await hold.release({ used });
     }
+
     await setImmediate();
   }
 }

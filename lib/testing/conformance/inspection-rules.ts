@@ -54,9 +54,11 @@ export const inspectionRules: Rules = {
     const hold = await context.expectGrant(context.clientA, { leaseMs: context.leaseMs });
     // A hold without `renew` ends with its session, which the lease rules cover.
     if (!hold.renew) return;
+
     const pollUntilFree = async (): Promise<void> => {
       while (!context.endSignal.aborted && (await inspect()).length > 0) await sleep(ROUNDING_MS);
     };
+
     await context.expectSoon('inspect() to report the key as free', pollUntilFree());
     await context.expectGrant(context.clientB);
   }),

@@ -78,11 +78,13 @@ export const leaseRules: Rules = {
     const leaseMs = 5 * context.leaseMs;
     const hold = await context.expectGrant(context.clientA, { leaseMs });
     if (hold.renew === undefined) return;
+
     for (let renewal = 0; renewal < 6; renewal++) {
       await sleep(context.leaseMs);
       assert.notEqual(await context.expectSoon('a renewal', hold.renew(leaseMs)), false);
       await context.expectBusy(context.clientB);
     }
+
     assert.equal(await hold.release({ used: 1 }), true);
   },
 

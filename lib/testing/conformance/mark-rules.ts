@@ -47,6 +47,7 @@ export const markRules: Rules = {
       assert.equal(await marksA.replace(key, expected, text), true);
       assert.equal(await marksA.replace(key, expected, text), true);
     }
+
     assert.equal(await marksB.replace(key, 'b', 'c'), true);
     assert.equal(await marksA.replace(key, 'a', 'b'), false);
   }),
@@ -100,8 +101,10 @@ export const markRules: Rules = {
   }),
 
   'keeps separate marks for edge-case keys': withMarks(async (_context, marksA, marksB) => {
-    for (const [i, key] of EDGE_CASE_KEYS.entries())
+    for (const [i, key] of EDGE_CASE_KEYS.entries()) {
       assert.equal(await marksA.replace(key, undefined, String(i)), true);
+    }
+
     for (const [i, key] of EDGE_CASE_KEYS.entries()) assert.equal((await marksB.read(key)).text, String(i));
   }),
 

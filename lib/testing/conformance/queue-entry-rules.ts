@@ -67,12 +67,14 @@ async function setUpHandoff(context: RuleContext): Promise<{ readonly next: Hold
     const last = randomUUID();
     await hold.release({ used: 1, again: last });
     const result = await context.acquire(context.clientA, { owner: last });
+
     if (isBusy(result)) {
       await context.expectSoon('a wake-up of the waiter', woken);
       const next = await context.acquire(context.clientB, request);
       if (isBusy(next)) assert.fail('the backend returned busy to the first waiter in the queue');
       return { next, last };
     }
+
     // The waiter was not yet in the queue at the release. It may have joined since, so remove its entry before the next
     // attempt.
     cancellation.abort();
@@ -80,5 +82,6 @@ async function setUpHandoff(context: RuleContext): Promise<{ readonly next: Hold
     await context.clientB.abandon(context.key, request.owner);
     await result.release({ used: 1 });
   }
+
   assert.fail('the previous holder always got the key back, so the waiter never received a queue entry');
 }

@@ -40,15 +40,19 @@ const RULES: Rules = {
     const order: number[] = [];
     const hold = await context.expectGrant(context.clientA);
     const waiting: Promise<void>[] = [];
+
     for (let i = 0; i < 6; i++) {
       const pending = await enqueue(context, i % 3 === 0 ? context.clientA : context.clientB);
+
       const turn = async (): Promise<void> => {
         const mine = await expectWaiterGrant(context, pending);
         order.push(i);
         await mine.release({ used: 1 });
       };
+
       waiting.push(turn());
     }
+
     await hold.release({ used: 1 });
     await context.expectSoon('every waiter to get the key', Promise.all(waiting));
     assert.deepEqual(order, [0, 1, 2, 3, 4, 5]);
@@ -65,6 +69,7 @@ const RULES: Rules = {
       hold = await expectWaiterGrant(context, waiting);
       await cancel(context, again);
     }
+
     await hold.release({ used: 1 });
   },
 

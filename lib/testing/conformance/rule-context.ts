@@ -56,6 +56,7 @@ export class RuleContext {
   /** Runs a test. If a delay can explain its failure, the error names the delay instead of accusing the backend. */
   async run(check: Rules[string]): Promise<void> {
     this.delays.start();
+
     try {
       await check(this);
     } catch (error) {
@@ -127,11 +128,13 @@ export class RuleContext {
   async pollUntilGranted(client: LockBackend, expiresInMs = this.leaseMs): Promise<{ hold: Hold; at: number }> {
     const timeoutMs = expiresInMs + this.#timeoutMs;
     const until = performance.now() + timeoutMs;
+
     do {
       const result = await this.acquire(client);
       if (!isBusy(result)) return { hold: result, at: performance.now() };
       await sleep(3);
     } while (performance.now() < until);
+
     assert.fail(`the key did not become free within ${String(timeoutMs)} ms`);
   }
 
@@ -151,6 +154,7 @@ export class RuleContext {
   silence(client: LockBackend): () => Promise<void> {
     const heal = this.fixture.silence?.(client);
     if (heal) this.#partitions.add(heal);
+
     return async () => {
       if (heal && this.#partitions.delete(heal)) await heal();
     };

@@ -45,6 +45,7 @@ class Waiter {
 
   async #wait(): Promise<Hold | Busy> {
     const since = performance.now();
+
     for (;;) {
       const result = await this.context.acquire(this.client, this.#request);
       if (!isBusy(result) || this.#signal.aborted || this.client.waits) return result;
@@ -70,6 +71,7 @@ async function waitForExclusiveWaiter(context: RuleContext, client: LockBackend)
       await sleep(POLL_INTERVAL_MS);
     }
   };
+
   await context.expectSoon('the backend to refuse shared requests because of an exclusive waiter', poll());
 }
 
@@ -79,11 +81,13 @@ const RULES: Rules = {
       context.expectGrant(client, SHARED),
     );
     const [last, ...others] = await Promise.all(sharedHolds);
+
     for (const hold of others) {
       assert.equal(await hold.release({ used: 1 }), true);
       await context.expectBusy(context.clientA);
       await context.expectBusy(context.clientB);
     }
+
     assert.equal(await last?.release({ used: 1 }), true);
     const exclusive = await context.expectGrant(context.clientB);
     for (const client of [context.clientA, context.clientB]) await context.expectBusy(client, SHARED);
@@ -145,6 +149,7 @@ const RULES: Rules = {
     const holds = await Promise.all(clients.map((client) => context.expectGrant(client, permits(3))));
     for (const client of clients) await context.expectBusy(client, permits(3));
     await context.expectBusy(context.clientB);
+
     for (const hold of holds) {
       assert.equal(await hold.release({ used: 1 }), true);
       await context.expectGrant(context.clientB, permits(3));
@@ -157,13 +162,16 @@ const RULES: Rules = {
     let maxHolders = 0;
     let granted = 0;
     const until = performance.now() + 300;
+
     const work = async (client: LockBackend): Promise<void> => {
       while (performance.now() < until || granted === 0) {
         const result = await context.acquire(client, permits(3));
+
         if (isBusy(result)) {
           await sleep(1);
           continue;
         }
+
         maxHolders = Math.max(maxHolders, ++holding);
         granted++;
         await sleep(1);
@@ -171,6 +179,7 @@ const RULES: Rules = {
         await result.release({ used: 1 });
       }
     };
+
     await Promise.all(Array.from({ length: 12 }, (_, i) => work(i % 2 === 0 ? context.clientA : context.clientB)));
     assert.ok(maxHolders <= 3, `${String(maxHolders)} callers held one of 3 permits at the same time`);
   },
@@ -215,8 +224,10 @@ const RULES: Rules = {
     const early = await Promise.race([...waiters.map(({ result }) => result), sleep(50)]);
     assert.equal(early, undefined, 'a permit was granted although all permits were taken');
     await Promise.all(holds.map((hold) => hold.release({ used: 1 })));
-    for (const next of await Promise.all(waiters.map((waiter) => waiter.expectGrant())))
+
+    for (const next of await Promise.all(waiters.map((waiter) => waiter.expectGrant()))) {
       await next.release({ used: 1 });
+    }
   },
 
   'later shared requests do not overtake an exclusive waiter': async (context) => {

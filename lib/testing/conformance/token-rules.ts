@@ -5,6 +5,7 @@ import { ROUNDING_MS, type Rules, tokenAfter } from './rule-context.js';
 export const tokenRules: Rules = {
   'a hold has at least one token, and no more than were requested': async (context) => {
     const { maxTurns } = context.clientA;
+
     for (const turns of [1, Math.min(5, maxTurns), maxTurns]) {
       const hold = await context.expectGrant(context.clientA, { turns });
       assert.ok(

@@ -58,11 +58,13 @@ export class FakeBackend implements LockBackend {
 
   async acquire(request: AcquireRequest): Promise<Hold | Busy> {
     const { key, owner } = request;
+
     if (this.keys.busy.has(key)) {
       const other = await this.#memory.acquire({ ...request, ...OTHER_PROCESS });
       // Current shared holders may finish, but no new holder is admitted.
       if (isBusy(other)) return other;
     }
+
     const result = await this.#memory.acquire(request);
     if (isBusy(result)) return result;
     this.keys.acquired.push(key);

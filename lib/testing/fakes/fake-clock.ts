@@ -51,20 +51,25 @@ export class FakeClock implements Clock {
   async advance(ms: number): Promise<void> {
     const end = this.#mono + validateDuration(ms);
     await setImmediate();
+
     for (let fired = 0, since = this.#mono; ; fired++) {
       const timer = this.#nextTimer(end);
       if (timer === undefined) break;
       if (timer.at >= since + 1) [fired, since] = [0, timer.at];
-      if (fired === MAX_TIMERS)
+
+      if (fired === MAX_TIMERS) {
         throw new Error(
           `FakeClock.advance() fired more than ${String(MAX_TIMERS)} timers within 1 ms. ` +
             'Check for a timer that reschedules itself without a delay.',
         );
+      }
+
       this.#timers.delete(timer);
       this.#mono = Math.max(timer.at, this.#mono);
       timer.callback();
       await setImmediate();
     }
+
     this.#mono = Math.max(end, this.#mono);
   }
 
@@ -91,6 +96,7 @@ export class FakeClock implements Clock {
     for (const timer of this.#timers) {
       if (timer.at <= end && (next === undefined || timer.at < next.at)) next = timer;
     }
+
     return next;
   }
 }

@@ -55,6 +55,7 @@ export class FakeLocker extends Locker {
   override async acquire(keys: Keys, options?: CallOptions): Promise<Lease | LeaseSet> {
     const settings = this.prepare(options);
     const { waitMs } = this.#skipWaitIfBusy(keys, settings);
+
     try {
       const held = await super.acquire(keys as string, { ...options, wait: waitMs });
       this.#loseIfRequested(held);

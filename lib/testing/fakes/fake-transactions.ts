@@ -18,6 +18,7 @@ export class FakeTransactionRunner implements TransactionRunner {
           'Use currentTransaction() in the inner method.',
       );
     }
+
     const unit = new UnitOfWork(held, { client: dataSource });
     return await unit.settleAfter(async () => {
       const result = await fakeScopes.run(dataSource, undefined, callback, unit);

@@ -25,6 +25,7 @@ export function simulateTimeouts(
   addInterceptor<Parameters<Job['runNow']>>(job, 'runNow', async ([work, options], runNow) => {
     if (!timesOut()) return await runNow(work, options);
     const { waitMs } = prepare({ wait: options?.wait ?? MAX_LEASE_MS });
+
     try {
       return await runNow(work, { ...options, wait: 0 });
     } catch (error) {

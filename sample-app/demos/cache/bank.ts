@@ -18,6 +18,7 @@ export class Bank extends FakeServer {
   /** Waits until the bank has sent more than `count` responses, or until the timeout. */
   async waitForMoreResponses(count: number, timeoutMs: number): Promise<void> {
     const signal = AbortSignal.timeout(timeoutMs);
+
     try {
       while (this.#responseCount <= count) await once(this.#events, 'response', { signal });
     } catch (error) {

@@ -37,8 +37,11 @@ export const CACHE_REPORT: Report<CacheRun> = {
   findViolations: (run) => {
     const violations: string[] = [];
     const expiries = countExpiries(run);
-    if (run.loads > expiries)
+
+    if (run.loads > expiries) {
       violations.push(`the value expired ${formatTimes(expiries)} but was loaded ${formatTimes(run.loads)}`);
+    }
+
     if (run.loads === 0) violations.push('the value was not loaded');
     if (run.errors > 0) violations.push(`${formatCount(run.errors)} requests failed`);
     return violations;

@@ -18,6 +18,7 @@ export async function runStampede(requests: number): Promise<CacheRun[]> {
   await admin.close();
   const bank = new Bank();
   await bank.open();
+
   try {
     return await withHttpProcesses('cache/rates', { PARTNER_URL: bank.url }, async (urls) => [
       await run(urls, bank, requests, 'unlocked'),

@@ -42,9 +42,11 @@ export async function sendBuyers(shopUrl: string, crowd: Crowd): Promise<BuyersR
       await setTimeout(answer.retryAfterMs);
       answer = await postOrder(url, order, agent);
     }
+
     onResponse?.(answer.status);
     return { status: answer.status, ms: performance.now() - sentAt };
   };
+
   const orders = await pMap(Array(buyers * ORDERS_PER_BUYER).keys(), placeOrder, { concurrency: CONNECTIONS });
   const elapsedMs = Math.max(1, Math.round(performance.now() - startedAt));
   agent.destroy();

@@ -54,10 +54,12 @@ async function killWorkers(percents: readonly number[], shop: Shop, progress: Sa
  */
 async function pauseWorkers(percents: readonly number[], shop: Shop, progress: SaleProgress): Promise<StaleWrite[]> {
   const outcomes: StaleWrite[] = [];
+
   for (const [i, percent] of percents.entries()) {
     if (!(await progress.waitForPercent(percent))) break;
     outcomes.push(await shop.pauseWorker(() => waitForOtherWorkers(progress, percents[i + 1] ?? 100)));
   }
+
   return outcomes;
 }
 

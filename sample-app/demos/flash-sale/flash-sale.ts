@@ -26,8 +26,10 @@ class AdminModule {}
 
 export async function runFlashSale(options: SaleOptions): Promise<Run[]> {
   const admin = await openAdminApp(AdminModule);
+
   try {
     const shop = await Shop.open(options.workers);
+
     try {
       const runs: Run[] = [];
       // New processes are slow, so warm them up before measuring.
@@ -72,6 +74,7 @@ async function sell(admin: SaleAdmin, shop: Shop, options: SaleOptions, mode: Mo
   } finally {
     await bar.stop();
   }
+
   const totals = await admin.getTotals(sku);
   const oversold = Math.max(0, totals.sold - options.stock);
   return { mode, ...totals, oversold, ...report, ...faults };

@@ -17,12 +17,14 @@ const triedPorts = new Set<number>();
 export async function freePorts(count: number): Promise<number[]> {
   const [first, last] = getPortRange(process.env['JEST_WORKER_ID']);
   const found = new Set<number>();
+
   for (let attempts = 0; found.size < count && attempts < 20 * count; attempts++) {
     const port = first + Math.floor(Math.random() * (last - first + 1));
     if (triedPorts.has(port)) continue;
     triedPorts.add(port);
     if (await isFree(port)) found.add(port);
   }
+
   if (found.size < count) throw new Error(`No free ports on 127.0.0.1 from ${first} to ${last}.`);
   return [...found];
 }
@@ -35,6 +37,7 @@ function getPortRange(worker: string | undefined): [first: number, last: number]
 
 async function isFree(port: number): Promise<boolean> {
   const server = createServer();
+
   try {
     await once(server.listen(port, '127.0.0.1'), 'listening');
     return true;

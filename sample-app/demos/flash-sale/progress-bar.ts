@@ -17,6 +17,7 @@ export function startSaleProgressBar(
     const { sold, left } = await readTotals();
     return { done, sold, left, waiting: total - done };
   };
+
   const bar = startProgressBar(format, total, { done, sold: 0, left: '-', waiting: total }, readFigures);
   return { setCompleted: (orders) => (done = orders), stop: () => bar.stop() };
 }

@@ -14,12 +14,14 @@ export function getTitle(mode: Mode, { pause }: Pick<SaleOptions, 'pause'>): str
 /** Describes each guarantee of the sale that the run violated. */
 export function findViolations(run: Run, { stock, buyers }: SaleOptions): string[] {
   const violations: string[] = [];
+
   if (run.oversold > 0) {
     violations.push(`${formatCount(run.oversold)} items oversold`);
   } else if (run.sold + run.pending + run.left !== stock) {
     const counts = `${formatCount(run.sold)} sold, ${formatCount(run.pending)} reserved and ${formatCount(run.left)} left`;
     violations.push(`${counts} do not add up to ${formatCount(stock)}`);
   }
+
   if (run.duplicates > 0) violations.push(pluralise(run.duplicates, 'duplicate order'));
   if (run.errors > 0) violations.push(pluralise(run.errors, 'failed order'));
   if (run.pending > 0) violations.push(`${pluralise(run.pending, 'item')} still reserved for pending orders`);

@@ -34,6 +34,7 @@ export class Shop {
     );
     // Kill the processes before the runner's own exit handler removes the temporary folder that they write to.
     process.prependOnceListener('exit', shop.kill);
+
     try {
       await Promise.all([shop.gateway, ...shop.workers].map((child) => child.ready()));
       return shop;
@@ -76,11 +77,13 @@ export class Shop {
   private async replace(slot: WorkerSlot): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       slot.worker = await slot.worker.replace();
+
       // If close() ran in the meantime, it missed the new worker.
       if (this.isClosing) {
         await slot.worker.stop();
         return;
       }
+
       try {
         await slot.worker.ready();
         return;

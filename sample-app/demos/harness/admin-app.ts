@@ -9,6 +9,7 @@ import { DataSource } from 'typeorm';
  */
 export async function openApp(module: Type): Promise<INestApplicationContext> {
   const app = await NestFactory.createApplicationContext(module, { logger: false, abortOnError: false });
+
   try {
     await app.get(LockService).ping();
     return app;

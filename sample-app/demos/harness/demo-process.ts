@@ -37,6 +37,7 @@ export class DemoProcess {
         removeListeners();
         resolve(message as T);
       };
+
       const onExit = (): void => {
         removeListeners();
         const { exitCode, signalCode } = this.child;
@@ -48,9 +49,11 @@ export class DemoProcess {
           ),
         );
       };
+
       const removeListeners = (): void => {
         this.child.off('message', onMessage).off('exit', onExit);
       };
+
       if (this.hasExited) onExit();
       else this.child.on('message', onMessage).on('exit', onExit);
     });

@@ -25,6 +25,7 @@ export class PausableProcess extends DemoProcess {
     // The process needs the signal even if it has already reported the outcome.
     this.child.kill('SIGCONT');
     const retryTimer = setInterval(() => this.child.kill('SIGCONT'), RESUME_RETRY_MS);
+
     try {
       return await this.staleWrite;
     } finally {

@@ -25,10 +25,12 @@ export class PauseSubscriber implements EntitySubscriberInterface {
     this.pausedRunner = queryRunner;
     // TypeORM emits no event if the transaction's connection is lost, but it always releases the query runner.
     const release = queryRunner.release.bind(queryRunner);
+
     queryRunner.release = async () => {
       this.reportOutcome(queryRunner, 'refused');
       await release();
     };
+
     await sendToParent('paused');
     process.kill(process.pid, 'SIGSTOP');
   }

@@ -34,10 +34,12 @@ export function startProgressBar(
     noTTYOutput: true,
     notTTYSchedule: 1000,
   });
+
   const update = async (): Promise<void> => {
     const { done, ...figures } = await readFigures();
     bar.update(done, figures);
   };
+
   bar.start(total, initial.done, initial);
   let updating = Promise.resolve();
   // A failed update only skips a frame. stop() reads the figures again.

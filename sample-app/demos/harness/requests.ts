@@ -62,10 +62,12 @@ export async function sendRequestsWithProgress(
   let done = 0;
   const readFigures = (): Figures => ({ ...figures(), done });
   const bar = startProgressBar(format, requests.amount, readFigures(), readFigures);
+
   const onResponse = (status: number, body: string): void => {
     done++;
     requests.onResponse(status, body);
   };
+
   try {
     return await sendRequests({ ...requests, onResponse });
   } finally {

@@ -5,8 +5,10 @@ export async function withProcesses<T>(children: readonly DemoProcess[], work: (
   const kill = (): void => {
     for (const child of children) child.kill();
   };
+
   // If the runner exits early, kill the processes before its own exit handler removes the folder that they write to.
   process.prependOnceListener('exit', kill);
+
   try {
     await Promise.all(children.map((child) => child.ready()));
     return await work();

@@ -32,9 +32,11 @@ function startClients(instance: Instance): Promise<never>[] {
     lastStatus = status;
     return isNew;
   };
+
   return Array.from({ length: CLIENTS_PER_INSTANCE }, async (_, client) => {
     // The clients start at different times, so that one of them is always waiting.
     await setTimeout(client * REQUEST_INTERVAL_MS);
+
     for (;;) {
       await instance.pay(hasChanged);
       await setTimeout(REQUEST_INTERVAL_MS);

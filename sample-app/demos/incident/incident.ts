@@ -27,6 +27,7 @@ export interface Scene {
 export async function withScene<T>(play: (scene: Scene) => Promise<T>): Promise<T> {
   const operator = await openApp(LocksModule);
   const bank = new Bank();
+
   try {
     await bank.open();
     printStep('Starting three instances …');
@@ -87,8 +88,11 @@ export async function playIncident(scene: Scene): Promise<IncidentRun> {
 export async function startHungRequest({ locks, bank, holder }: Scene): Promise<{ hungRequest: Promise<number> }> {
   const ignored = bank.ignoreNextRequest();
   const hungRequest = holder.pay();
-  if ((await Promise.race([ignored, hungRequest])) !== undefined)
+
+  if ((await Promise.race([ignored, hungRequest])) !== undefined) {
     throw new Error(`The request to ${holder.name} did not reach the bank. See its log above.`);
+  }
+
   printEvent(holder.name, `POST ${PAYOUT_PATH} hangs`);
   if (await poll(async () => (await locks.inspect(KEY)).state === 'held')) return { hungRequest };
   const { gaps } = await locks.inspect(KEY);
@@ -99,15 +103,18 @@ function toRows({ key, holders }: LockInfo): Row[] {
   const toRow = ({ method = '', instance, pid, ageMs, token }: HolderInfo): Row => {
     return [key, method, instance, pid, `${(ageMs / 1_000).toFixed(1)} s`, token];
   };
+
   return holders.map(toRow);
 }
 
 /** Returns whether the condition became true in time. */
 async function poll(condition: () => boolean | Promise<boolean>): Promise<boolean> {
   const deadline = performance.now() + POLL_TIMEOUT_MS;
+
   while (!(await condition())) {
     if (performance.now() > deadline) return false;
     await setTimeout(POLL_INTERVAL_MS);
   }
+
   return true;
 }

@@ -26,6 +26,7 @@ export class Fleet {
   /** Starts all instances, and resolves when they are ready. */
   static async start(): Promise<Fleet> {
     const fleet = new Fleet();
+
     try {
       await Promise.all(fleet.instances.map((instance) => instance.ready()));
       return fleet;

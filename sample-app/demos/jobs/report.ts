@@ -25,8 +25,11 @@ export function formatJobsTable(results: Results): string {
 /** Summarises the `once: 'tick'` variant, the only one that guarantees one run per tick. */
 export function formatJobsSummary({ once }: Results): string {
   const { ticks, lost, repeated, merged, takenOver } = once;
-  if (!isDoneOnce(once))
+
+  if (!isDoneOnce(once)) {
     return `With ${NAMES.once}, ${lost} of ${ticks} ticks were lost, and ${repeated} ran more than once.`;
+  }
+
   const takeoverNote = takenOver > 0 ? ` Another instance took over ${takenOver} of them.` : '';
   const mergeNote = merged > 0 ? ` Because the machine was slow, ${merged} more were merged into a later tick.` : '';
   return `With ${NAMES.once}, each of the ${ticks - merged} ticks ran exactly once.${takeoverNote}${mergeNote}`;

@@ -18,6 +18,7 @@ const POLL_INTERVAL_MS = 100;
 
 export async function runScheduledJobs(options: JobsOptions): Promise<Results> {
   const admin = await openAdminApp(ReportsModule);
+
   try {
     const reports = admin.get(ReportsService);
     const tracker = await runInstances(options.ticks, reports);
@@ -36,12 +37,15 @@ export async function runScheduledJobs(options: JobsOptions): Promise<Results> {
 async function runInstances(count: number, reports: ReportsService): Promise<TickTracker> {
   log('Starting four instances. The clock of instance 4 is 700 ms ahead.');
   const fleet = await Fleet.start();
+
   try {
     const faults = new FaultInjector(fleet);
     const tracker = new TickTracker(getNextTicks(count), faults);
+
     fleet.onMessage = (from, message) => {
       tracker.handleMessage(from, message);
     };
+
     // Give the last tick a full period, like the others.
     await setTimeout(Math.max(0, (tracker.ticks.at(-1) ?? 0) + PERIOD_MS - Date.now()));
     await faults.end();
@@ -58,8 +62,10 @@ async function runInstances(count: number, reports: ReportsService): Promise<Tic
  */
 async function waitForAllTicks(tracker: TickTracker, reports: ReportsService): Promise<void> {
   const deadline = Date.now() + TAKEOVER_TIMEOUT_MS;
-  while (summariseTicks(tracker.ticks, await reports.countRuns('once'), tracker).lost > 0 && Date.now() < deadline)
+
+  while (summariseTicks(tracker.ticks, await reports.countRuns('once'), tracker).lost > 0 && Date.now() < deadline) {
     await setTimeout(POLL_INTERVAL_MS);
+  }
 }
 
 function getNextTicks(count: number): number[] {

@@ -26,15 +26,18 @@ export class TickTracker {
     if (what === 'merged') for (let i = 0; i < count; i++) this.merged.add(tick - i * PERIOD_MS);
     const tickNumber = this.ticks.indexOf(tick) + 1;
     if (tickNumber === 0) return;
+
     if (what === 'started') {
       if (!this.started.has(tick)) log(`tick ${formatTime(tick)}, ${tickNumber} of ${this.ticks.length}`);
       this.started.add(tick);
       this.faults.onRunStarted(from, tickNumber, message);
     }
+
     if (what === 'takenOver') {
       this.takenOver.add(tick);
       log(`  instance ${from.number} took over tick ${formatTime(tick)}`);
     }
+
     if (what === 'failed') {
       // Print only the first clause of the error message.
       const [summary] = reason?.split(/[:.] /) ?? [];

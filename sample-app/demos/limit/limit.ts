@@ -15,6 +15,7 @@ export async function runLimitDemo(requests: number): Promise<LimitRun[]> {
   await app.close();
   const partner = new PartnerApi();
   await partner.open();
+
   try {
     return await withHttpProcesses('limit/quotes', { PARTNER_URL: partner.url }, async (urls) => {
       await warmUp(urls, getVariantPath('unlocked', '/quotes/warm-up/0'), 200);

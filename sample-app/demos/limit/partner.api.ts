@@ -26,11 +26,13 @@ export class PartnerApi extends FakeServer {
     const { searchParams } = new URL(path, 'http://partner');
     const [account = '', parcel = ''] = ['account', 'parcel'].map((name) => searchParams.get(name) ?? '');
     const inFlight = this.inFlight.get(account) ?? 0;
+
     if (inFlight === LIMIT) {
       this.refused++;
       response.writeHead(429).end();
       return;
     }
+
     this.inFlight.set(account, inFlight + 1);
     this.peakConcurrency = Math.max(this.peakConcurrency, inFlight + 1);
     await setTimeout(RESPONSE_DELAY_MS);

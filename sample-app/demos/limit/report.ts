@@ -27,8 +27,11 @@ export const LIMIT_REPORT: Report<LimitRun> = {
   ],
   findViolations: ({ requests, refused, answeredAtOnce, errors }) => {
     const violations: string[] = [];
-    if (refused > 0)
+
+    if (refused > 0) {
       violations.push(`the partner refused ${formatCount(refused)} of ${formatCount(requests)} requests`);
+    }
+
     if (errors > 0) violations.push(`${formatCount(errors)} requests failed`);
     if (answeredAtOnce < LIMIT) violations.push(`the peak concurrency was only ${formatCount(answeredAtOnce)}`);
     return violations;

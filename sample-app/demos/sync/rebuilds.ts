@@ -24,16 +24,20 @@ export class Rebuilder {
   /** Rebuilds repeatedly until `work` settles. */
   async during<T>(work: Promise<T>): Promise<T> {
     const finished = new AbortController();
+
     const end = (): void => {
       finished.abort();
     };
+
     work.then(end, end);
     const isOver = (): boolean => finished.signal.aborted;
+
     while (!isOver()) {
       await this.next();
       if (!isOver()) this.duringReads++;
       await setTimeout(PAUSE_MS);
     }
+
     return await work;
   }
 }

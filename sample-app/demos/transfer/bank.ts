@@ -24,6 +24,7 @@ export class Bank {
   async run(transfers: readonly Transfer[], fault: 'pause' | 'kill'): Promise<void> {
     const queue = transfers.values();
     const middle = transfers[transfers.length >> 1];
+
     const runQueue = async (first: Instance): Promise<void> => {
       let instance = first;
       for (const transfer of queue) {
@@ -34,6 +35,7 @@ export class Bank {
         this.onResult(result);
       }
     };
+
     await Promise.all(
       this.instances.flatMap((instance) => Array.from({ length: CONCURRENCY }, () => runQueue(instance))),
     );
@@ -54,6 +56,7 @@ export class Bank {
       await replacement.ready();
       return replacement;
     };
+
     const replacement = replace();
     this.replacements.set(instance, replacement);
     await replacement;

@@ -20,10 +20,13 @@ export const TRANSFER_REPORT: Report<Run> = {
   ],
   findViolations: ({ before, after, failed, reason, staleWrite }) => {
     const violations: string[] = [];
-    if (after !== before)
+
+    if (after !== before) {
       violations.push(
         `the total balance ${after < before ? 'fell' : 'rose'} by ${formatMoney(Math.abs(after - before))}`,
       );
+    }
+
     if (failed > 0) violations.push(`${formatCount(failed)} transfers failed (${reason ?? 'unknown reason'})`);
     if (staleWrite === 'written') violations.push('a paused instance overwrote newer balances');
     return violations;

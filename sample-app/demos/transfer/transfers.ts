@@ -18,6 +18,7 @@ const MAX_TRANSFER_CENTS = 2_000;
 
 export async function runTransfers(options: TransferOptions): Promise<Run[]> {
   const admin = await openAdminApp(AccountsModule);
+
   try {
     const accounts = admin.get(AccountsService);
     return [await run(accounts, options, 'unlocked'), await run(accounts, options, 'locked')];
@@ -47,12 +48,14 @@ async function run(accounts: AccountsService, { transfers: total }: TransferOpti
       sum: formatMoney(await accounts.total(ids)),
     }));
     const all = Array.from({ length: total }, (_, number) => createRandomTransfer(ids, number, variant));
+
     try {
       await bank.run(all.slice(0, total / 2), 'pause');
       await bank.run(all.slice(total / 2), 'kill');
     } finally {
       await bar.stop();
     }
+
     const { staleWrite } = bank;
     return { way: variant, ...counts, reason, staleWrite, before, after: await accounts.total(ids) };
   });

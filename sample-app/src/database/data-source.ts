@@ -12,10 +12,12 @@ const OPEN_TIMEOUT_MS = 10_000;
  */
 export function createDataSourceOptions(url: string, synchronous: 'FULL' | 'NORMAL' = 'FULL'): DataSourceOptions {
   const file = getSqliteFile(url);
+
   if (!file) {
     if (url.startsWith('postgres')) return { type: 'postgres', url };
     return { type: url.startsWith('mariadb') ? 'mariadb' : 'mysql', url };
   }
+
   return {
     type: 'better-sqlite3',
     driver: LibsqlDriver,
@@ -30,6 +32,7 @@ export function createDataSourceOptions(url: string, synchronous: 'FULL' | 'NORM
 /** Unlike TypeORM's `enableWAL`, this waits for another process that is opening the file at the same time. */
 async function enableWal(connection: LibsqlDriver, synchronous: string): Promise<void> {
   const deadline = performance.now() + OPEN_TIMEOUT_MS;
+
   for (;;) {
     try {
       connection.exec('PRAGMA journal_mode = WAL');

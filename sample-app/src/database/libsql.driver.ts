@@ -22,12 +22,14 @@ export class LibsqlDriver extends Database {
     const run = statement.run.bind(statement);
     const isWrite = /\bRETURNING\b/i.test(sql);
     statement.all = (...values) => (isWrite ? this.withWriteLock(() => all(values)) : all(values)).map(convertBlobs);
+
     statement.run = (...values) => {
       if (!CONTROL_STATEMENT.test(sql)) return this.withWriteLock(() => run(values));
       if (values.length > 0) throw new Error('This statement cannot have parameters, because it runs with exec().');
       this.exec(sql);
       return { changes: 0, lastInsertRowid: 0 };
     };
+
     return statement as Database.Statement<Values>;
   }
 
@@ -35,6 +37,7 @@ export class LibsqlDriver extends Database {
     const isAutocommit = !this.inTransaction;
     // TypeORM's BEGIN takes no lock. This pragma takes it within a transaction, and changes no data.
     this.exec(isAutocommit ? 'BEGIN IMMEDIATE' : 'PRAGMA incremental_vacuum');
+
     try {
       const result = write();
       if (isAutocommit) this.exec('COMMIT');

@@ -35,6 +35,7 @@ export class WaitingRoom {
       refuse(response);
       return;
     }
+
     this.waiting.set(response, admit);
     // A buyer who disconnects gives up the place, and buys nothing.
     response.once('close', () => this.waiting.delete(response));
@@ -54,11 +55,14 @@ export class WaitingRoom {
   private takeTurn(): void {
     const yieldsToConnections = this.hasNewConnection && this.skippedTurns < MAX_SKIPPED_TURNS;
     this.hasNewConnection = false;
+
     if (yieldsToConnections) {
       this.skippedTurns++;
       return;
     }
+
     this.skippedTurns = 0;
+
     for (const [response, admit] of [...this.waiting].slice(0, ORDERS_PER_TURN)) {
       this.waiting.delete(response);
       admit();

@@ -32,12 +32,15 @@ export class WorkerPool implements BeforeApplicationShutdown {
     for (const worker of this.listInTurn()) {
       // A full worker will soon have room, so a quick refusal is better than a wait for a silent one.
       if (this.isClosing || (hasFullWorker && worker.isSilent)) break;
+
       if (worker.isFull) {
         hasFullWorker = true;
         continue;
       }
+
       const reply = withTimeout(worker.send<T>(pattern, message), REPLY_TIMEOUT_MS);
       this.replies.add(reply);
+
       try {
         return await reply;
       } catch (error) {
@@ -49,12 +52,14 @@ export class WorkerPool implements BeforeApplicationShutdown {
         this.replies.delete(reply);
       }
     }
+
     throw new ServiceUnavailableException('All workers are busy or unreachable.');
   }
 
   /** @throws ServiceUnavailableException unless at least one worker is healthy */
   async checkHealth(): Promise<void> {
     if (this.isClosing) throw new ServiceUnavailableException('The shop is shutting down.');
+
     try {
       await Promise.any(this.workers.map((worker) => worker.checkHealth()));
     } catch (cause) {

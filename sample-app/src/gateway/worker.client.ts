@@ -52,6 +52,7 @@ export class WorkerClient {
       if (this.results === resultsBefore) this.startProbe();
     });
     this.openRequests++;
+
     try {
       const result = await withTimeout(this.client.send<T>(pattern, message), LOST_AFTER_MS);
       this.results++;

@@ -47,8 +47,10 @@ export class OrdersService {
     // A duplicate may have paid while this call waited for the lock.
     const { status } = await this.orders.findOneByOrFail({ requestId });
     if (status !== 'pending') return status;
-    if (Date.now() - placedAt > RETRY_WINDOW_MS)
+
+    if (Date.now() - placedAt > RETRY_WINDOW_MS) {
       throw new Error(`Order ${requestId} is too old to charge again. Look up its payment at the provider.`);
+    }
 
     const outcome = await this.payments.charge(buyer, requestId, currentLease().signal);
     await (outcome === 'paid' ? this.confirm(order) : this.cancel(order));

@@ -31,6 +31,7 @@ export class PendingOrdersJob {
     for (const order of queue) {
       // Stop at shutdown.
       if (currentLease().signal.aborted) return;
+
       try {
         await withTimeout(this.orders.pay(order), PAYMENT_TIMEOUT_MS);
       } catch (error) {

@@ -37,15 +37,19 @@ export class ReservationsService {
 
     for (const { requestId, buyer } of requests) {
       const answer = this.checkEarlierOrders(sku, { requestId, buyer }, known);
+
       if (answer) {
         results.push(answer);
         continue;
       }
+
       remaining ??= await this.stock.count(sku);
+
       if (created.length >= remaining) {
         results.push('sold out');
         continue;
       }
+
       const order: Order = { requestId, buyer, sku, status: 'pending', placedAt: Date.now() };
       // A duplicate later in this batch must find the order, as if it were already stored.
       known.push(order);
@@ -58,6 +62,7 @@ export class ReservationsService {
       await this.stock.take(sku, created.length);
       await this.orders.insert(created);
     }
+
     return results;
   }
 

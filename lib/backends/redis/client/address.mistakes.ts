@@ -11,8 +11,11 @@ const KUBERNETES_PORT =
 export function explainHost(host: unknown): string | undefined {
   if (typeof host !== 'string' || isIP(host)) return undefined;
   if (host.includes('://')) return 'It is a URL. Pass it as `url`.';
-  if (/[\s:/@,"']/.test(host))
+
+  if (/[\s:/@,"']/.test(host)) {
     return 'The host must be only a name or an IP address, without a port, quotes or spaces.';
+  }
+
   return explainVariable(host);
 }
 
@@ -26,8 +29,9 @@ export function explainPort(port: number | string | undefined): string | undefin
 
 /** Returns advice if a variable is the likely reason why a URL is invalid. */
 export function explainInvalidUrl(url: string): string | undefined {
-  if (/^[a-z+]+:\/\/[a-z+]+:\/\//i.test(url))
+  if (/^[a-z+]+:\/\/[a-z+]+:\/\//i.test(url)) {
     return 'It has two schemes. If the variable for the host contains a whole URL, use that variable alone.';
+  }
 
   const [address = ''] = url.slice(url.lastIndexOf('@') + 1).split('?');
   if (/:(tcp:\/\/|NaN\b)/.test(address)) return KUBERNETES_PORT;
@@ -35,9 +39,13 @@ export function explainInvalidUrl(url: string): string | undefined {
 }
 
 function explainVariable(address: string): string | undefined {
-  if (/[${]/.test(address))
+  if (/[${]/.test(address)) {
     return 'It contains a variable that was not expanded. In Kubernetes, define NAME before the entry that uses $(NAME).';
-  if (address.split(/[:/,]/).some((part) => part === 'undefined' || part === 'null'))
+  }
+
+  if (address.split(/[:/,]/).some((part) => part === 'undefined' || part === 'null')) {
     return 'It was built from a variable that is not set. Set that variable.';
+  }
+
   return undefined;
 }

@@ -69,6 +69,7 @@ function reconnectIfReadOnly(
 ): NonNullable<RedisOptions['reconnectOnError']> {
   // Every error for one command has the same array of arguments.
   const deadlines = new WeakMap<object, number>();
+
   return (error: Error & { readonly command?: { readonly args: object } }) => {
     if (!error.message.startsWith('READONLY')) return false;
     onReadOnly?.(error);

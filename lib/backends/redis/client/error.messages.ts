@@ -114,12 +114,14 @@ const CREDENTIALS_FAILURE = /The `credentials` function .*/;
 export function explainConnectionFailure(cause: unknown, connectionError: unknown): string {
   const [credentialsFailure] = CREDENTIALS_FAILURE.exec(getErrorText(connectionError ?? cause)) ?? [];
   if (credentialsFailure !== undefined) return credentialsFailure;
+
   if (isSentinelTimeout(cause)) {
     return (
       'A Redis Sentinel did not reply in time. If it is far away, raise `operationTimeout` or ' +
       '`connection.sentinelCommandTimeout`. Otherwise check its address, that it is running, and whether it uses TLS.'
     );
   }
+
   // A command that is being resent can time out, or run out of retries, between two refusals.
   const isRefused = getErrorText(connectionError).startsWith('READONLY') || isConnectionRefusal(connectionError);
   return explainError(getErrorText(isRefused ? connectionError : cause)) ?? explainUnreachable(cause, connectionError);

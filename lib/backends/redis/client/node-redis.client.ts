@@ -130,6 +130,7 @@ export class NodeRedisClient implements RedisClient {
       this.#shouldCloseWhenOpened ||= !reconnect;
       return;
     }
+
     if (this.#client.isOpen) this.#destroy();
     if (reconnect && !this.#client.isOpen) this.connect().catch(() => undefined);
   }
@@ -149,6 +150,7 @@ export class NodeRedisClient implements RedisClient {
       // The driver still uses the socket directly after it has emitted the event.
       if (this.#shouldCloseWhenOpened) setImmediate(() => this.disconnect());
     };
+
     for (const event of ['connect', 'error']) this.#client.on(event, onSettled);
     this.#client.on('reconnecting', () => (this.#isOpeningSocket = true));
   }

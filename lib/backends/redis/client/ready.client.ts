@@ -45,14 +45,18 @@ export class ReadyClient implements ScriptClient {
   /** Resolves when commands can be sent. Rejects with the error of the last connection attempt. */
   ready(): Promise<void> {
     if (this.#canSend) return Promise.resolve();
+
     if (!this.#pendingReady) {
       this.#pendingReady = this.#waitUntilReady();
+
       const cleanUp = (): void => {
         this.#pendingReady = undefined;
       };
+
       // Registered first, so it runs just before the waiting commands are sent. No newer command can overtake them.
       this.#pendingReady.then(cleanUp, cleanUp);
     }
+
     return this.#pendingReady;
   }
 
@@ -79,15 +83,18 @@ export class ReadyClient implements ScriptClient {
         removeGateListener?.();
         for (const [event, listener] of Object.entries(listeners)) client.off(event, listener);
       };
+
       const fail = (): void => {
         cleanUp();
         reject(this.#createError());
       };
+
       const resolveIfAllowed = (): void => {
         if (this.#isHeldBack) return;
         cleanUp();
         resolve();
       };
+
       // A failover closes connections on purpose, so only the timeout ends a wait during one.
       const listeners = {
         ready: resolveIfAllowed,

@@ -47,16 +47,21 @@ export function parseRedisUrl(text: string, { Redis, Cluster }: Ioredis, connect
     ...(tls ? { tls } : {}),
     ...(family === null ? {} : { family: Number(family) }),
   };
+
   if (kind === undefined) {
     const [node, secondNode] = nodes;
-    if (secondNode)
+
+    if (secondNode) {
       throw createUrlError(url, 'has several hosts, which requires redis+sentinel:// or redis+cluster://');
+    }
+
     const options = withServerName({ ...baseOptions, ...node, db: parseDatabase(url, path) });
     return {
       isCluster: false,
       create: (timeoutMs, onReadOnly) => applyWorkarounds(new Redis(getClientOptions(options, timeoutMs, onReadOnly))),
     };
   }
+
   if (kind.toLowerCase() === '+cluster') {
     if (path !== '') throw createUrlError(url, 'has a database in its path, which Redis Cluster does not support');
     if (tls) baseOptions.tls = { ...getClusterTls(nodes.map(({ host }) => host)), ...tls };
@@ -70,6 +75,7 @@ export function parseRedisUrl(text: string, { Redis, Cluster }: Ioredis, connect
       },
     };
   }
+
   const [name = '', database = ''] = path.split('/');
   if (name === '') throw createUrlError(url, 'is missing the name of the Sentinel master');
   const options: RedisOptions = {
@@ -92,6 +98,7 @@ export function getUrlHosts(url: string): string[] {
 function parseQuery(url: string, query: string | undefined, hasTlsScheme: boolean): URLSearchParams {
   const pairs = query ? query.split('&') : [];
   const isFile = (pair: string): boolean => TLS_FILE_PARAMETERS.some((name) => pair.startsWith(`${name}=`));
+
   if (!pairs.every((pair) => FAMILY_PARAMETER.test(pair) || isFile(pair))) {
     throw createUrlError(
       url,
@@ -99,8 +106,11 @@ function parseQuery(url: string, query: string | undefined, hasTlsScheme: boolea
         'use `connection` for other settings',
     );
   }
-  if (!hasTlsScheme && pairs.some(isFile))
+
+  if (!hasTlsScheme && pairs.some(isFile)) {
     throw createUrlError(url, 'names a certificate file, which requires TLS. Write rediss:// or valkeys://');
+  }
+
   const parameters = new URLSearchParams(query);
   if (new Set(parameters.keys()).size < pairs.length) throw createUrlError(url, 'has the same parameter twice');
   return parameters;
@@ -109,6 +119,7 @@ function parseQuery(url: string, query: string | undefined, hasTlsScheme: boolea
 /** Checks the client certificate now, because the client would report an unusable one as a failure to connect. */
 function addTlsFiles(options: ConnectionOptions, parameters: URLSearchParams): ConnectionOptions {
   const tls = { ...options, ...readUrlTlsFiles(parameters) };
+
   try {
     if (parameters.has('sslcert')) createSecureContext(tls);
   } catch (cause) {
@@ -118,6 +129,7 @@ function addTlsFiles(options: ConnectionOptions, parameters: URLSearchParams): C
       { cause },
     );
   }
+
   return tls;
 }
 

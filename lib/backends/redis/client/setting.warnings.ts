@@ -12,6 +12,7 @@ type Check = readonly [option: string, advice: string | undefined];
  */
 export function warnAboutInvalidSetting(url: string | undefined, options: RedisOptions, onWarning: OnWarning): void {
   const checks = url === undefined ? checkConnection(options) : checkUrl(url, options);
+
   for (const [option, advice] of checks) {
     if (advice === undefined) continue;
     onWarning('redis-setting-invalid', `The Redis option \`${option}\` seems to be wrong. ${advice}`);

@@ -23,6 +23,7 @@ export function warnAboutTarget(target: RedisTarget, onWarning: OnWarning): void
     readonly client?: { readonly options?: RedisOptions };
   };
   warnAboutKeyPrefix(target, onWarning);
+
   if (client?.options?.sentinels) {
     onWarning(
       'redis-sentinel-client',
@@ -31,11 +32,13 @@ export function warnAboutTarget(target: RedisTarget, onWarning: OnWarning): void
         'failover.',
     );
   }
+
   if (client !== undefined) return;
 
   // ioredis gets a copy, which lacks inherited properties such as the `host` of a URL object.
   const options: RedisOptions = { ...(connection as object) };
   const ignored = url === undefined && connection && !hasAddress(options) ? findIgnoredAddress(connection) : undefined;
+
   if (ignored) {
     warnAboutIgnoredAddress(ignored, onWarning);
     return;
@@ -78,6 +81,7 @@ function warnAboutIgnoredAddress({ form, advice, address }: IgnoredAddress, onWa
   const fallback = toRedisAddress({});
   const isDefault = address?.server === fallback.server && address.database === fallback.database;
   const problem = `The Redis option \`connection\` ${form}, which is ignored, so locks are kept on localhost.`;
+
   if (isDefault) {
     onWarning('redis-connection-default', `${problem} That works only while your Redis is there. ${advice}`);
   } else {
@@ -90,20 +94,28 @@ function warnAboutIgnoredAddress({ form, advice, address }: IgnoredAddress, onWa
 }
 
 function findIgnoredAddress(connection: unknown): IgnoredAddress | undefined {
-  if (typeof connection === 'string' || connection instanceof URL)
+  if (typeof connection === 'string' || connection instanceof URL) {
     return { form: 'is a URL', advice: 'Pass it as `url`.', address: readUrl(connection) };
+  }
+
   const { url, socket, duplicate, rootNodes } = connection as Readonly<Record<string, unknown>>;
+
   if (typeof duplicate === 'function') {
     const address = getTargetAddress({ client: connection } as RedisTarget);
     return { form: 'is a client', advice: 'Pass it as `client`.', address };
   }
+
   if (url) return { form: 'has a `url`', advice: 'Pass `url` next to `connection`.', address: readUrl(url) };
+
   if (socket) {
     const address = getNodeRedisAddress(connection as object);
     return { form: 'has the `socket` of node-redis', advice: 'Set `host` and `port`, or pass a `url`.', address };
   }
-  if (Array.isArray(rootNodes ?? connection))
+
+  if (Array.isArray(rootNodes ?? connection)) {
     return { form: 'has a list of nodes', advice: 'Pass a redis+cluster:// `url`.', address: undefined };
+  }
+
   return undefined;
 }
 

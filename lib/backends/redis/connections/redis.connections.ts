@@ -117,11 +117,13 @@ export class RedisConnections {
     const client = this.source.create(this.timeoutMs, (error) => {
       this.#lastReadOnlyReply = { error, at: systemClock.mono() };
     });
+
     // ioredis reconnects automatically and rejects the affected commands. Without a listener it would also log the
     // error.
     const onError = (error: Error): void => {
       if (client.status !== 'ready') this.#connectionError = getRootCause(error, this.#connectionError);
     };
+
     for (const event of ['error', 'node error']) client.on(event, onError);
     // The driver emits `error` only after it has asked every Sentinel, which can take longer than a caller waits.
     client.on('sentinelError', (error: Error) => {
@@ -131,11 +133,13 @@ export class RedisConnections {
     client.on('ready', this.#onReady);
     this.#reconnectWhenEnded(client);
     this.#ownedClients.add(client);
+
     // The user's client cannot be moved to a new master, and its duplicates must stay on the same server.
     if (usesSentinel(client) && !this.source.userClient) {
       this.#failoverGate ??= new FailoverGate(client, this.timeoutMs, this.#onWarning);
       this.#failoverGate.add(client);
     }
+
     return client;
   }
 
@@ -157,11 +161,13 @@ export class RedisConnections {
     const reconnect = (): void => {
       if (this.#ownedClients.has(client)) client.connect().catch(() => undefined);
     };
+
     client.on('end', () => {
       if (hasJustEnded) {
         setTimeout(reconnect, RECONNECT_PAUSE_MS).unref();
         return;
       }
+
       hasJustEnded = true;
       setImmediate(() => (hasJustEnded = false));
       reconnect();
@@ -204,6 +210,7 @@ async function closeClient(client: RedisClient): Promise<void> {
     const quit = client.quit().catch(() => undefined);
     await withTimeout(quit, QUIT_TIMEOUT_MS);
   }
+
   // On a client that has already ended, disconnect() would start a timer for a socket that no longer exists.
   if (client.status !== 'end') client.disconnect();
 }

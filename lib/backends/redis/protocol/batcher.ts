@@ -49,12 +49,14 @@ class Group {
 
   take(limit: number): Operation[] {
     const taken: Operation[] = [];
+
     for (const queue of [this.urgent, this.normal]) {
       for (let head = queue.head; head && taken.length < limit; head = queue.head) {
         queue.remove(head);
         taken.push(head);
       }
     }
+
     return taken;
   }
 }
@@ -122,6 +124,7 @@ export class Batcher {
       for (const key of operation.keys) keys.push(key);
       for (let i = 0; i < LINES_PER_OPERATION; i++) input += `${String(operation.call[i] ?? '')}\n`;
     }
+
     let isFinished = false;
     const finish = (): void => {
       isFinished = true;
@@ -131,6 +134,7 @@ export class Batcher {
       // In a cluster, each key has its own group, so idle groups are removed. The last group is kept for reuse.
       if (group.inFlight === 0 && this.#groups.size > 1) this.#groups.delete(group.name);
     };
+
     const fail = (error: unknown): void => {
       if (isFinished) return;
       // After a connection failure, the queued operations fail too: they would be sent to an unreachable server.
@@ -138,10 +142,12 @@ export class Batcher {
       finish();
       for (const operation of failed) operation.onError(error);
     };
+
     const timeoutMs = Math.round(TIMEOUT_SHARES.redisReply * this.operationTimeoutMs);
     const onTimeout = (): void => fail(new Error(`No reply within ${String(timeoutMs)} ms`));
     const sentAt = systemClock.mono();
     group.inFlight += batch.length;
+
     const settle = (replies: readonly unknown[]): void => {
       if (isFinished) return;
       finish();
@@ -151,6 +157,7 @@ export class Batcher {
         else operation.onError(new Error('Malformed reply: the result of an operation is missing'));
       });
     };
+
     // The driver's own timeouts are not enough: it can leave a command pending forever.
     const timer = this.#timers.at(sentAt + timeoutMs, onTimeout, { afterIo: true });
     runScript(this.client(), keys, input, settle, fail, () => isFinished);
@@ -162,11 +169,13 @@ export class Batcher {
  */
 function splitByFirstKey(batch: readonly Operation[]): Iterable<readonly Operation[]> {
   const parts = new Map<string | undefined, Operation[]>();
+
   for (const operation of batch) {
     const [key] = operation.keys;
     const part = parts.get(key);
     if (part) part.push(operation);
     else parts.set(key, [operation]);
   }
+
   return parts.values();
 }

@@ -19,11 +19,13 @@ export interface KeyNames {
 export function createKeyNames(key: string, lock: string, { keyPrefix = '', isCluster = false } = {}): KeyNames {
   const fullName = keyPrefix + lock;
   const tag = fullName.includes('{') ? /^[^{]*\{([^}]+)\}/.exec(fullName)?.[1] : undefined;
+
   if (isCluster && tag === undefined && fullName.includes('}')) {
     const message =
       'On Redis Cluster, a lock key that contains } must have a hash tag. Use another key, or add a {tag}.';
     throw new LockKeyError(message, { key, backend: 'redis' });
   }
+
   const suffix = tag === undefined ? `{${fullName}}` : `:${fullName}`;
   const companionKey = (part: string): string => `nestjs-locked:${part}${suffix}`;
   return {

@@ -266,6 +266,7 @@ class PendingOperation<T> implements Operation {
       this.onError(new Error(reply.slice(2)));
       return;
     }
+
     try {
       this.resolve(this.parse(reply, sentAt));
     } catch (error) {
@@ -303,9 +304,12 @@ function parseAcquireReply(reply: Reply, owner: string, sentAt: number): Acquire
     const space = reply.indexOf(' ', 2);
     const value = parseLockValue(space < 0 ? reply.slice(2) : reply.slice(2, space));
     const permits = space < 0 ? undefined : reply.slice(space + 1);
-    if (value?.owner === owner && (permits === undefined || /^\d+$/.test(permits)))
+
+    if (value?.owner === owner && (permits === undefined || /^\d+$/.test(permits))) {
       return { granted: true, value, permits: permits === undefined ? undefined : Number(permits), sentAt };
+    }
   }
+
   const [status, remainingMs = NaN, serverMicros = NaN, isHead] = reply.split(' ').map(Number);
   if (status !== 0 || !Number.isFinite(remainingMs + serverMicros)) throw createMalformedReplyError();
   return { granted: false, remainingMs, isHeadBehindForeignLock: isHead === 1, sentAt };

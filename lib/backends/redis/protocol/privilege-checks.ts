@@ -90,11 +90,13 @@ async function findDeniedCommands(
   ];
 
   const denied: string[] = [];
+
   for (const [command, ...args] of commands) {
     assertOpen();
     const reply = await client.call(command, ...args).catch((error: unknown) => String(error));
     if (isCommandDenied(reply)) denied.push(command);
   }
+
   return denied;
 }
 

@@ -34,7 +34,9 @@ export function runScript(
     if (Array.isArray(result)) onReplies(result);
     else onError(new Error(`Unexpected script reply: ${String(result)}`));
   };
+
   const sendSource = async (): Promise<unknown> => await client.eval(SOURCE, keys.length, ...keys, input);
+
   try {
     client.evalsha(SHA, keys.length, ...keys, input).then(onResult, (error: unknown) => {
       if (String(error).includes('NOSCRIPT') && !isAbandoned()) sendSource().then(onResult, onError);

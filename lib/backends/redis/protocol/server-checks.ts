@@ -47,6 +47,7 @@ export async function checkSlots(client: RedisClient, onWarning: OnWarning): Pro
 
 function checkVersion(info: string): void {
   const version = getInfoField(info, 'redis_version').split('.').map(Number);
+
   if (isTooOld(version)) {
     throw createStartupError(
       `Redis ${version.join('.')} is too old for locks. Upgrade to ${MIN_VERSION.join('.')} or later.`,
@@ -56,6 +57,7 @@ function checkVersion(info: string): void {
 
 function checkEviction(info: string, { strict, isLate, onWarning }: StartupCheckOptions): void {
   const policy = getInfoField(info, 'maxmemory_policy');
+
   // Without a memory limit, Redis evicts nothing under any policy.
   if (policy !== '' && policy !== 'noeviction' && getInfoField(info, 'maxmemory') !== '0') {
     const warning =
@@ -107,6 +109,7 @@ async function readInfoInScript(options: StartupCheckOptions): Promise<string> {
   const { client, getKeyNames, namespace } = options;
   // A proxy needs a key to route the script.
   const { lock } = findProbeNames(options, namespace) ?? getKeyNames(PROBE_KEY);
+
   try {
     return String(await client.eval(INFO_SOURCE, 1, lock));
   } catch (error) {

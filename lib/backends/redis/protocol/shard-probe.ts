@@ -66,11 +66,13 @@ export class ShardProbe {
       if (isConnectionFailure(client, error)) throw error;
       return classifyRefusal(error);
     }
+
     assertOpen?.();
     const deleted = await deleteKeys(client, keys);
     if (deleted === keys.length) return 'conclusive';
     assertOpen?.();
     this.#isConfirming = true;
+
     try {
       const hasRemainingKeys = (await runScript()) > 0;
       if (deleted === undefined || !hasRemainingKeys) return 'inconclusive';
@@ -78,6 +80,7 @@ export class ShardProbe {
     } finally {
       this.#isConfirming = false;
     }
+
     onWarning(
       'redis-sharding-proxy',
       'Redis is behind a sharding proxy, which is not supported. Each lock is now sent in its own script, and waiters ' +
@@ -97,6 +100,7 @@ function awaitReply(client: RedisClient, reply: Promise<unknown>): Promise<unkno
       client.off('reconnecting', onReconnecting);
       reject(new Error('Connection is closed.'));
     };
+
     client.on('reconnecting', onReconnecting);
     reply.finally(() => client.off('reconnecting', onReconnecting)).then(resolve, reject);
   });

@@ -85,6 +85,7 @@ export class StartupChecker {
 
   async #runLate(namespace: string): Promise<void> {
     const assertOpen = (): void => this.#closing.signal.throwIfAborted();
+
     try {
       await this.runChecks({ namespace, isLate: true, assertOpen, onWarning: this.#warnLate });
       this.#hasPassed = true;

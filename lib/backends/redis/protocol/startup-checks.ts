@@ -42,6 +42,7 @@ async function checkMasters(options: StartupCheckOptions, probing: Promise<Probe
   if (!client.options.enableReadyCheck) await probing;
 
   const masters = 'nodes' in client ? client.nodes('master') : [client];
+
   try {
     for (const master of masters) {
       assertOpen();

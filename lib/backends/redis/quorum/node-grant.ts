@@ -39,6 +39,7 @@ export class NodeGrant {
     if (!granted || this.#isEnded) return false;
     const { key, owner } = this.request;
     this.#value = `${String(block.first)}.${String(block.count)}.${owner}`;
+
     try {
       const raised = await this.node.raise(key, owner, block);
       if (!raised) this.#markNotHeld();
@@ -54,6 +55,7 @@ export class NodeGrant {
       if (!this.#mayHold) return false;
       throw this.node.createFailure(new Error('The server has not confirmed that it granted the lock.'));
     }
+
     const renewed = await this.node.renew(this.request.key, this.#value, leaseMs);
     if (!renewed) this.#markNotHeld();
     return renewed;
@@ -103,6 +105,7 @@ export class NodeGrant {
 
   async #acquire(request: AcquireRequest): Promise<AcquireReply> {
     this.#isAcquiring = true;
+
     try {
       this.node.assertConnected(request.key);
       // An earlier attempt's `leave` has the same owner. If it were sent after this request, it would release the new
@@ -122,8 +125,11 @@ export class NodeGrant {
 
   async #waitForEarlierOperations(earlierOperations: Promise<void>): Promise<void> {
     await earlierOperations;
-    if (this.#isEnded)
+
+    if (this.#isEnded) {
       throw this.node.createFailure(new Error('The attempt ended before the request could be sent to the server.'));
+    }
+
     this.node.assertConnected(this.request.key);
   }
 

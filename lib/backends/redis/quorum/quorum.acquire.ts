@@ -35,22 +35,28 @@ export async function acquireOnQuorum(
   // Both rounds must finish while at least half of the lease is left.
   const deadline = sentAt + Math.min(leaseMs / 2 - driftMs(leaseMs), quorum.maxRoundMs);
   const nodeGrants = quorum.nodes.map((node) => new NodeGrant(node, request));
+
   const releaseAll = (): void => {
     for (const nodeGrant of nodeGrants) nodeGrant.leave();
   };
+
   try {
     const votes = nodeGrants.map((nodeGrant) => nodeGrant.vote);
     const grants = await quorum.collectGrants(key, votes, deadline);
+
     if (isBusy(grants)) {
       releaseAll();
       return grants;
     }
+
     const block = findHighestBlock(grants.map(({ value }) => value));
     const raised = nodeGrants.map((nodeGrant) => nodeGrant.raise(block));
+
     if (!(await quorum.decide('confirm the token', key, raised, deadline))) {
       releaseAll();
       return createSplitVoteBackoff(systemClock.mono() - sentAt);
     }
+
     if (systemClock.mono() > deadline) throw createTooSlowError(key);
     return new QuorumHold(quorum, key, nodeGrants, { ...block, deadline: deadlineOf(sentAt, leaseMs) }, fairnessDelay);
   } catch (error) {

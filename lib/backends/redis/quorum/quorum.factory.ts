@@ -29,25 +29,32 @@ const MIN_SERVERS = 3;
 export function redisQuorum(targets: readonly RedisTarget[], options: RedisQuorumOptions = {}): LockBackend {
   assertKnownOptions(options, SHARED_OPTIONS);
   const settings = parseSharedOptions(options);
+
   if (!Array.isArray(targets) || targets.length < MIN_SERVERS) {
     throw new LockOptionsError(
       'targets',
       `must be an array of at least ${String(MIN_SERVERS)} independent Redis servers.`,
     );
   }
+
   for (const target of targets) assertKnownOptions(target, TARGET_OPTIONS);
   const servers = (targets as readonly RedisTarget[]).map(withRedisScheme);
   const identities = servers.map(getIdentity).filter((identity) => identity !== undefined);
+
   if (new Set(identities).size < identities.length) {
     throw new LockOptionsError('targets', 'contains the same server twice. List each server only once.');
   }
+
   const sources = servers.map((target) => createClientSource(target, ioredis));
   const addresses = servers.map(getTargetAddress);
   warnAboutDuplicates(addresses, settings.onWarning);
-  for (const [index, target] of servers.entries())
+
+  for (const [index, target] of servers.entries()) {
     warnAboutTarget(target, (id, message) =>
       settings.onWarning(id, `Node ${String(index + 1)} of the quorum: ${message}`),
     );
+  }
+
   if (targets.length % 2 === 0) {
     const oddCount = String(targets.length - 1);
     settings.onWarning(
@@ -56,6 +63,7 @@ export function redisQuorum(targets: readonly RedisTarget[], options: RedisQuoru
         'Use an odd number of servers.',
     );
   }
+
   const ownsConnections = sources.every(({ userClient }) => userClient === undefined);
   const connect = (timeoutMs: number): QuorumNode[] =>
     sources.map((source, i) => new QuorumNode(i + 1, source, settings, timeoutMs));
@@ -66,6 +74,7 @@ export function redisQuorum(targets: readonly RedisTarget[], options: RedisQuoru
 /** Reports different targets that have the same address. Earlier releases accept them, so this is only a warning. */
 function warnAboutDuplicates(addresses: readonly (RedisAddress | undefined)[], onWarning: OnWarning): void {
   const servers = addresses.map((address) => address?.server);
+
   for (const [index, server] of servers.entries()) {
     const first = servers.indexOf(server);
     if (server === undefined || first === index) continue;

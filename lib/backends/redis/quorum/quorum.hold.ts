@@ -32,11 +32,13 @@ export class QuorumHold implements Hold {
       this.key,
       this.nodeGrants.map((nodeGrant) => nodeGrant.renew(leaseMs)),
     );
+
     if (!renewed) {
       // The lock is lost. Release it on the remaining servers, where it would obstruct other processes.
       for (const nodeGrant of this.nodeGrants) void nodeGrant.release({ used: this.count }).catch(() => undefined);
       return false;
     }
+
     for (const nodeGrant of this.nodeGrants) nodeGrant.rejoin(leaseMs, this);
     return deadlineOf(sentAt, leaseMs);
   }

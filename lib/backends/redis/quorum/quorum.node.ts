@@ -69,6 +69,7 @@ export class QuorumNode {
         for (const event of ['ready', 'close']) client.off(event, settle);
         resolve();
       };
+
       for (const event of ['ready', 'close']) client.on(event, settle);
     });
   }
@@ -186,6 +187,7 @@ export class QuorumNode {
     // them.
     if (!this.source.userClient) listeners['error'] = (error) => (lastError = error);
     for (const [event, listener] of Object.entries(listeners)) client.on(event, listener);
+
     return () => {
       for (const [event, listener] of Object.entries(listeners)) client.off(event, listener);
     };

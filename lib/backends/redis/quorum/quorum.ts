@@ -66,6 +66,7 @@ export class Quorum {
       if (Math.max(yes, no) + pending >= this.majority) return undefined;
       throw this.#createNoQuorumError(operation, key, votes);
     };
+
     return (await collectVotes(requests, { decide, deadline, timeoutError: this.#createTimeoutError })).verdict;
   }
 
@@ -79,6 +80,7 @@ export class Quorum {
       if (writable + pending >= this.majority) return undefined;
       return answers.includes(true);
     };
+
     const requests = this.nodes.map((node) => node.isReadOnly());
     const deadline = systemClock.mono() + this.maxRoundMs;
     return (await collectVotes(requests, { decide, deadline, timeoutError: this.#createTimeoutError })).verdict;
@@ -95,15 +97,20 @@ export class Quorum {
     deadline: number,
   ): Promise<readonly (AcquireReply & { granted: true })[] | Busy> {
     const startedAt = systemClock.mono();
+
     const decide = (votes: readonly Vote<AcquireReply>[]): 'granted' | 'busy' | 'split' | undefined => {
       const granted = votes.filter((vote) => hasAnswer(vote) && vote.answer.granted).length;
       const busy = votes.filter((vote) => hasAnswer(vote) && !vote.answer.granted).length;
       if (granted >= this.majority) return 'granted';
       if (busy >= this.majority) return 'busy';
-      if (votes.filter(hasFailure).length > votes.length - this.majority)
+
+      if (votes.filter(hasFailure).length > votes.length - this.majority) {
         throw this.#createNoQuorumError('grant the lock', key, votes);
+      }
+
       return granted + busy < this.majority || votes.includes(undefined) ? undefined : 'split';
     };
+
     const rules = { decide, deadline, timeoutError: this.#createTimeoutError, graceAfter: this.majority };
     const { verdict, votes } = await collectVotes(requests, rules);
     if (verdict === 'granted') return votes.filter(hasAnswer).flatMap(({ answer }) => (answer.granted ? [answer] : []));

@@ -63,6 +63,7 @@ export function collectVotes<T, V>(
       } catch (error) {
         reject(error instanceof Error ? error : new Error(String(error)));
       }
+
       cancelTimeout();
       return true;
     }

@@ -24,11 +24,15 @@ export function parseAnnouncement(masterName: string, channel: string, message: 
   const getAddressAt = (index: number): ServerAddress => ({ host: words[index] ?? '', port: Number(words[index + 1]) });
 
   // <name> <old host> <old port> <new host> <new port>
-  if (channel === SWITCH_CHANNEL && words[0] === masterName)
+  if (channel === SWITCH_CHANNEL && words[0] === masterName) {
     return { kind: 'switched', from: getAddressAt(1), to: getAddressAt(3) };
+  }
+
   // slave <id> <new host> <new port> @ <name> <old host> <old port>
-  if (channel === PROMOTION_CHANNEL && words[5] === masterName)
+  if (channel === PROMOTION_CHANNEL && words[5] === masterName) {
     return { kind: 'switched', from: getAddressAt(6), to: getAddressAt(2) };
+  }
+
   // master <name> <host> <port>
   if (channel === ELECTION_CHANNEL && words[1] === masterName) return { kind: 'elected', master: getAddressAt(2) };
   if (ABORT_CHANNELS.includes(channel) && words[1] === masterName) return { kind: 'aborted' };

@@ -80,6 +80,7 @@ export class SentinelSubscription {
       if (PEER_CHANNELS.includes(channel)) void this.#listPeers();
       else this.settings.onMessage(channel, message);
     });
+
     for (;;) {
       const deniedChannels = await subscribe(connection);
       this.#isLive = true;
@@ -110,6 +111,7 @@ export class SentinelSubscription {
   ): Promise<void> {
     const connection = this.settings.createConnection();
     this.#connections.add(connection);
+
     try {
       await connection.open();
       await work(connection);

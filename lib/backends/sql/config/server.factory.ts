@@ -38,9 +38,11 @@ export function createServerBackend(
     readonly url?: unknown;
     readonly pool?: unknown;
   };
+
   if ((url === undefined) === (pool === undefined)) {
     throw new LockOptionsError('url', 'or `pool` is required. Set exactly one of them.');
   }
+
   const { driverOptions, backendOptions: urlOptions } =
     pool === undefined ? parseUrlForEngine(engine, url) : { driverOptions: getPoolOptions(pool), backendOptions: {} };
   return new SqlBackend(createServerDialect(createServer(driverOptions), mergeUrlOptions(urlOptions, backendOptions)));

@@ -16,14 +16,19 @@ export function assertKnownParameters(query: Readonly<Record<string, string>>, k
   const unknown = Object.entries(query).find(([name]) => !known.includes(name));
   if (unknown === undefined) return;
   const name = unknown[0].slice(0, MAX_NAME_LENGTH);
+
   if (TLS_SWITCH.test(name)) {
     // Also on MySQL: `sslmode=require` verifies the certificate, which `ssl-mode=REQUIRED` does not.
     const mode = OFF.test(unknown[1]) ? 'disable' : 'require';
     throw new LockOptionsError(name, `is not supported in the URL. Use \`sslmode=${mode}\` instead.`);
   }
+
   const nearest = findNearestName(name, known);
-  if (nearest !== undefined)
+
+  if (nearest !== undefined) {
     throw new LockOptionsError(name, `is not a known URL parameter. Did you mean \`${nearest}\`?`);
+  }
+
   // Without a suggestion, list the valid names.
   assertKnownOptions(query, known);
 }

@@ -99,15 +99,18 @@ function resolveVerification(
   if (query['sslmode'] !== undefined && query['ssl-mode'] !== undefined) {
     throw new LockOptionsError('ssl-mode', 'has the same purpose as `sslmode`. Set only one of them.');
   }
+
   const fromMode = parseMode(query, 'sslmode') ?? parseMode(query, 'ssl-mode');
   const fromAccept = parseMode(query, 'sslaccept');
   const requiresName = fromAccept === 'name' || usesSystemCa;
+
   if (fromMode === 'no TLS' && (requiresName || Object.keys(files).length > 0)) {
     throw new LockOptionsError(
       'sslmode',
       'disables TLS, but `sslaccept` or a certificate parameter requires TLS. Remove one of them.',
     );
   }
+
   if (fromMode === 'no TLS') return fromMode;
   if (requiresName) return 'name';
   if (!OVERRIDABLE_MODES.includes(query['sslmode'] ?? query['ssl-mode']?.toUpperCase())) return fromMode;

@@ -69,10 +69,12 @@ export class MarkTable {
   async purge(after: string): Promise<string | undefined> {
     if (this.#prepared === undefined) return undefined;
     const last = await this.#run(this.sql.slice, { after });
+
     if (last === undefined) {
       await this.#run(this.sql.purgeRest, { after });
       return undefined;
     }
+
     const to = String(last.to);
     await this.#run(this.sql.purge, { after, to });
     return to;

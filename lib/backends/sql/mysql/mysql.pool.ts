@@ -110,6 +110,7 @@ export class MysqlPool {
         if (sentAt !== undefined) this.abandoned.recordEnd({ sessionId: connection?.threadId, query, sentAt });
         reject(sentAt === undefined ? markAsUnsent(error) : error);
       });
+
       const finish = (acquired: DriverConnection, error: Error | null): void => {
         cancelTimeout();
         // After a failover, this connection may point to a read-only replica. Only a new connection reaches the new
@@ -119,6 +120,7 @@ export class MysqlPool {
         else this.#release(acquired);
         if (error) reject(error);
       };
+
       const send = (acquired: DriverConnection): void => {
         const sent = this.#monitor.recordSend(acquired);
         sentAt = sent;
@@ -130,6 +132,7 @@ export class MysqlPool {
           if (!error) resolve({ result, sent });
         });
       };
+
       const sendUnlessStalled = async (acquired: DriverConnection): Promise<void> => {
         try {
           await this.abandoned.refresh(() => this.#listActiveSessions(acquired));
@@ -139,29 +142,35 @@ export class MysqlPool {
           if (!isTimedOut) finish(acquired, error as Error);
         }
       };
+
       const onConnection: ConnectionCallback = (connectError, acquired) => {
         if (connectError) {
           const unpinning = this.onConnectError?.();
+
           // Callers do not retry a permanent error, such as an expired password, but open connections still work.
           if (unpinning && mayUseUnpinned && diagnoseMysql(connectError).kind === 'permanent') {
             mayUseUnpinned = false;
             void unpinning.then(() => this.#getConnection(onConnection));
             return;
           }
+
           cancelTimeout();
           reject(markAsUnsent(connectError));
           return;
         }
+
         if (isTimedOut) {
           this.#release(acquired);
           return;
         }
+
         connection = acquired;
         if (pinned) pinned.connection = acquired;
         this.#track(acquired);
         if (this.abandoned.blocks(query)) void sendUnlessStalled(acquired);
         else send(acquired);
       };
+
       if (pinned?.connection) onConnection(null, pinned.connection);
       else this.#getConnection(onConnection);
     });
@@ -213,11 +222,13 @@ export class MysqlPool {
       connection.execute(RETURNS_ROWS.test(sql) ? { sql, rowsAsArray: true } : sql, values, callback);
       return;
     }
+
     connection.execute(this.sessionSetup, [], (error) => {
       if (error) {
         callback(error, undefined);
         return;
       }
+
       this.#setUpConnections.add(connection);
       this.#send(connection, sql, values, callback);
     });
@@ -241,9 +252,9 @@ export class MysqlPool {
       else if (this.#monitor.isSuspect(connection)) {
         this.#destroy(connection);
         this.#getConnection(callback);
-      } else if (this.#monitor.needsPing(connection))
+      } else if (this.#monitor.needsPing(connection)) {
         this.#ping(connection, (failure) => callback(failure, connection));
-      else callback(null, connection);
+      } else callback(null, connection);
     });
   }
 
@@ -259,6 +270,7 @@ export class MysqlPool {
       else this.#monitor.recordReply(connection);
       callback(error ?? null);
     };
+
     const timer = systemClock.setTimer(() => settle(createTimeoutError('ping', pingTimeoutMs)), pingTimeoutMs);
     this.#monitor.recordSend(connection);
     connection.ping(settle);

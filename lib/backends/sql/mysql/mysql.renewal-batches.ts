@@ -57,6 +57,7 @@ export class MysqlRenewalBatches implements RenewalBatches {
 
   async #renew(statement: Statement<'rows'>, batch: readonly BatchValues[]): Promise<RenewedKeys> {
     const values = statement.bind({ rows: encodeBatch(batch) });
+
     try {
       const { result, sent } = await this.pool.execute({ text: statement.text, values, isVital: statement.isVital });
       const keys = parseRenewedKeys(batch, result as WriteResult);

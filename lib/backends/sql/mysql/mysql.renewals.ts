@@ -63,14 +63,17 @@ export class MysqlRenewals {
     const id = `${params.name} ${String(params.leaseMs)} ${params.key}`;
     const queued = this.#queued.get(id);
     if (queued) return queued;
+
     const leaveQueue = (): void => {
       if (this.#queued.get(id) === renewal) this.#queued.delete(id);
     };
+
     const start = (): Renewal => {
       // A later retry needs its own statement, because the reply to this one may be lost.
       leaveQueue();
       return this.#send(params);
     };
+
     const renewal = this.scheduler.run('holder', start, false, params.leaseMs).finally(leaveQueue);
     this.#queued.set(id, renewal);
     return renewal;

@@ -36,6 +36,7 @@ export class MysqlSharedTable implements SharedLockTable {
     // grant.
     await this.marks.ready();
     const params = { key, name: owner, turns, leaseMs: Math.ceil(leaseMs), yieldsToWriters: Number(yieldsToWriters) };
+
     for (let attempt = 0; attempt < MAX_ACQUIRE_ATTEMPTS; attempt++) {
       const result =
         (await this.runner.grant(this.sql.acquireShared, params, leaseMs, attempt > 0)) ??
@@ -43,6 +44,7 @@ export class MysqlSharedTable implements SharedLockTable {
       if (result) return result;
       await this.runner.update('acquirer', this.sql.insertFreeRow, { key }, true);
     }
+
     return undefined;
   }
 
@@ -66,8 +68,11 @@ export class MysqlSharedTable implements SharedLockTable {
   ): Promise<boolean> {
     const expected = { key, expectedOwner: toOwnerColumn(snapshot.owner), expectedExpiresAt: snapshot.expiresAt };
     const params = { ...expected, owner: toOwnerColumn(owner), expiresAt, turns };
-    if (!exceedsOwnerColumn(owner))
+
+    if (!exceedsOwnerColumn(owner)) {
       return (await this.runner.update(priority, this.sql.swapHolders, params, true)).id === 1n;
+    }
+
     const mark = { markKey: toHolderListKey(key), holders: owner, markEndsAt: expiresAt + PURGE_IDLE_MS };
     // The statement below joins the overflow row, so that row must exist first.
     if (snapshot.hasOverflowRow !== true) await this.marks.replace(mark.markKey, undefined, '', PURGE_IDLE_MS);

@@ -71,12 +71,14 @@ export class MysqlTable extends MysqlSharedTable implements LockTable {
       isAdmitted: Number(this.#overflow.takeJoinPermission(owner)),
     };
     const isUncontended = !this.#contendedKeys.has(key);
+
     if (isUncontended) {
       const hasWaited = this.batches?.shouldBatchTake === true;
       const batched = hasWaited && (await this.batches.take(key, entry, turns, leaseMs));
       const taken = batched || (await this.runner.grant(this.sql.take, params, leaseMs, hasWaited));
       if (taken) return taken;
     }
+
     let hasJoined = false;
     try {
       for (let attempt = 0; attempt < MAX_ACQUIRE_ATTEMPTS; attempt++) {
@@ -88,23 +90,28 @@ export class MysqlTable extends MysqlSharedTable implements LockTable {
         if (grant) return grant;
         hasJoined ||= result?.id === 1n;
         const { row } = await this.#getRunner(owner).select('acquirer', this.sql.readStatus, { key }, true);
+
         if (row === undefined) await this.runner.update('acquirer', this.sql.insertFreeRow, { key }, true);
         // Report a row that another owner holds. Otherwise retry: the key has become free, or it was already granted to
         // this owner, for example by an attempt whose reply was lost.
         else if (!getOwnerColumn(row).startsWith(entry) && Number(row.remainingMs) > 0) {
           const status = parseRow(row);
-          if (joinsQueue)
+
+          if (joinsQueue) {
             this.#joinedRows.set(
               owner,
               addQueuePosition(status, name, getOwnerColumn(row)),
               systemClock.mono() + JOINED_ROW_TTL_MS,
             );
+          }
+
           return status;
         }
       }
     } catch (error) {
       throw hasJoined ? markAsPartlyApplied(error) : error;
     }
+
     return undefined;
   }
 
@@ -118,18 +125,23 @@ export class MysqlTable extends MysqlSharedTable implements LockTable {
     { first, used, keepMs, again }: ReleaseParams,
   ): Promise<ReleaseResult | undefined> {
     const name = toShortName(owner);
+
     try {
       const triesHandoff = keepMs <= 0;
+
       if (triesHandoff) {
         const isUncontended = !this.#contendedKeys.has(key) && !this.sessions.has(owner);
         if (isUncontended && (await this.#free(key, name + ENTRY_END, used, first))) return { hasWaiters: false };
         const { id } = await this.#handOff(key, owner, used, again, isUncontended);
+
         if (id === HANDED_OFF) {
           this.#contendedKeys.add(key);
           return { hasWaiters: false, isHandedOff: true };
         }
+
         if (id !== 0n) return { hasWaiters: false };
       }
+
       const params = { key, name, used, keepMs: Math.ceil(keepMs) };
       const { id } = await this.#getRunner(owner).update('holder', this.sql.release, params, triesHandoff);
       return id === 0n ? undefined : { hasWaiters: id === 2n };
@@ -152,6 +164,7 @@ export class MysqlTable extends MysqlSharedTable implements LockTable {
     const row = columns && parseRow(columns);
     if (columns === undefined || row === undefined || row.remainingMs <= 0) return undefined;
     const names = getOwnerColumn(columns);
+
     if (owner !== undefined && hasQueue(names)) {
       const name = toShortName(owner);
       if (names.includes(name)) return addQueuePosition(row, name, names);
@@ -161,12 +174,16 @@ export class MysqlTable extends MysqlSharedTable implements LockTable {
       const poll = { ...row, ownerLength: names.length, overflowMs: Number(columns.overflowMs), beforeMs, afterMs };
       const step = this.#overflow.nextStep(owner, poll);
       if (step === 'join') return undefined;
-      if (step === 'writeOverflowMarker')
+
+      if (step === 'writeOverflowMarker') {
         await this.#getRunner(owner).update('acquirer', this.sql.waitForRoom, { key, waitedMs: afterMs }, true);
+      }
+
       // The oldest waiter polls as often as the second in the queue. The others poll as they do behind an older marker.
       if (step === 'waitBehind') return { ...row, wantedMs: Infinity };
       if (step !== 'writeWaitMarker') return { ...row, waitersAhead: 1 };
     }
+
     const { ttlMs, refreshBelowMs } = capMarkerForRow(row, marker);
     if (row.wantedMs >= refreshBelowMs && row.isWriterWaiting) return row;
     const params = { key, ttlMs: Math.ceil(ttlMs) };

@@ -42,6 +42,7 @@ export function withCredentials(
   return (overrides) =>
     logins.connect(operationTimeoutMs, async (login) => {
       const pool = await openPool({ ...overrides, ...login });
+
       if (!hasInternals(pool, login)) {
         pool.end(() => undefined);
         throw createUnsupportedDriverError('mysql2', 'mysql');
@@ -69,6 +70,7 @@ function askBeforeConnecting(pool: PoolWithInternals, logins: LoginSource, opera
         getConnection((error, connection) => (error ? reject(error) : resolve(connection)));
       });
     const onConnection = (connection: unknown): void => callback(null, connection);
+
     const onFailure = (error: unknown): void => {
       // While the function was failing, another statement may have returned its connection.
       if (error instanceof LockBackendError && hasIdleConnection()) getConnection(callback);
@@ -91,6 +93,7 @@ function watchConnections(pool: PoolWithInternals, getLogin: GetLogin): void {
 
 function reportReplacedUser(connection: Connection, getLogin: GetLogin): void {
   const { user } = connection.config;
+
   const explain = async (refusal: unknown): Promise<unknown> => {
     // If the function fails, the server's refusal stands, and the next statement asks again.
     const { user: currentUser = user } = await getLogin().catch((): DriverOptions => ({}));
@@ -98,11 +101,13 @@ function reportReplacedUser(connection: Connection, getLogin: GetLogin): void {
     const error = new Error('The user of this connection has been replaced.', { cause: refusal });
     return Object.assign(error, { code: 'PROTOCOL_CONNECTION_LOST' });
   };
+
   addInterceptor<ExecuteArgs>(connection, 'execute', ([query, values, callback, ...rest], execute) => {
     const onReply = (error: { readonly code?: unknown } | null, result: unknown): void => {
       if (MISSING_PRIVILEGE.includes(error?.code)) void explain(error).then(callback);
       else callback(error, result);
     };
+
     return execute(query, values, onReply, ...rest);
   });
 }

@@ -25,8 +25,11 @@ export function getMysqlConnectionOptions(appPool: unknown): DriverOptions {
   // A promise pool wraps a callback pool in its `pool` property.
   const { config, pool = { config } } = Object(appPool) as { config?: unknown; pool?: { config?: unknown } };
   const { connectionConfig } = Object(pool.config) as { connectionConfig?: DriverOptions };
-  if (connectionConfig === undefined)
+
+  if (connectionConfig === undefined) {
     throw new LockOptionsError('pool', 'must be a mysql2 pool. Pass the result of createPool(), or use `url` instead.');
+  }
+
   return Object.fromEntries<unknown>(
     Object.entries(connectionConfig).filter(
       ([name, value]) => CONNECTION_OPTION_NAMES.includes(name) && value !== undefined,

@@ -13,8 +13,11 @@ const CONFLICTING_MODES = new Set(['ORACLE', 'EMPTY_STRING_IS_NULL', 'HIGH_NOT_P
  */
 export function getSessionSetup(sqlMode: string | null, hasSafeUpdates: boolean): string | undefined {
   const assignments: string[] = [];
-  if (sqlMode?.split(',').some((mode) => CONFLICTING_MODES.has(mode)))
+
+  if (sqlMode?.split(',').some((mode) => CONFLICTING_MODES.has(mode))) {
     assignments.push("sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION'");
+  }
+
   // This setting rejects any write for which the optimizer uses no index, such as the check of the privileges.
   if (hasSafeUpdates) assignments.push('sql_safe_updates = 0');
   return assignments.length > 0 ? `SET SESSION ${assignments.join(', ')}` : undefined;

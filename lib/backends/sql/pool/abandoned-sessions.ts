@@ -70,6 +70,7 @@ export class AbandonedSessions {
     const known = [...this.#abandoned];
     const askedAt = systemClock.mono();
     const ages = new Map((await listActive()).map(([id, ageMs]) => [Number(id), Number(ageMs)]));
+
     for (const statement of known) {
       const ageMs = statement.sessionId === undefined ? undefined : ages.get(statement.sessionId);
       // A much younger statement is another one, whose session has the same ID, for example on a new primary.

@@ -54,6 +54,7 @@ export class BatchedRenewals {
   /** Resolves to `undefined` if the lease is lost. */
   async renew(key: string, name: string, leaseMs: number): Promise<SentAt | undefined> {
     const sendSingle = () => this.statements.renew(key, name, leaseMs);
+
     for (let attempt = 0; ; attempt++) {
       try {
         if (!this.#isSingleInFlight) return await this.#runAlone(sendSingle);
@@ -61,6 +62,7 @@ export class BatchedRenewals {
         // The pool may still admit a batch, which does not wait for locked rows.
         if (!(error instanceof ServerStalledError)) throw error;
       }
+
       try {
         const renewed = await this.#renewBatcher.add(key, name, leaseMs);
         if (renewed) return renewed.sent;
@@ -72,6 +74,7 @@ export class BatchedRenewals {
         if (sent !== undefined && this.statements.isRefusal(error)) this.#warnOnce(error);
         return sent;
       }
+
       const delayMs = RETRY_DELAYS_MS[attempt];
       if (delayMs === undefined) throw createLockedRowError(key);
       await sleep(delayMs, { keepAlive: true });
@@ -80,6 +83,7 @@ export class BatchedRenewals {
 
   async #runAlone(sendSingle: () => Promise<SentAt | undefined>): Promise<SentAt | undefined> {
     this.#isSingleInFlight = true;
+
     try {
       return await this.scheduler.run('renewal', sendSingle);
     } finally {

@@ -47,9 +47,10 @@ export class ConnectionScheduler {
    * @throws LockBackendError if no connection became free in time. `work` has not started in that case
    */
   async run<T>(priority: Priority, work: () => Promise<T>, hasWaited = false, timeoutMs = this.timeoutMs): Promise<T> {
-    if (this.hasBacklog(priority) || !this.#hasCapacity(priority))
+    if (this.hasBacklog(priority) || !this.#hasCapacity(priority)) {
       await this.#waitForConnection(priority, hasWaited, timeoutMs);
-    else this.#busy[priority]++;
+    } else this.#busy[priority]++;
+
     try {
       return await work();
     } finally {
@@ -66,6 +67,7 @@ export class ConnectionScheduler {
   tryReserve(): (() => void) | undefined {
     if (this.hasBacklog('acquirer') || !this.#hasCapacity('acquirer')) return undefined;
     this.#busy.acquirer++;
+
     return () => {
       this.#busy.acquirer--;
       this.#startNext();
@@ -116,6 +118,7 @@ export class ConnectionScheduler {
   #startNext(): void {
     for (const priority of PRIORITIES) {
       const next = this.#waiting[priority].head;
+
       if (next && this.#hasCapacity(priority)) {
         next.start();
         return;

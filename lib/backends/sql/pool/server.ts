@@ -132,6 +132,7 @@ async function tryCreateTable(
     if (forbidden.includes(code)) return error;
     if (!existing.includes(code)) throw error;
   }
+
   return undefined;
 }
 

@@ -17,6 +17,7 @@ class PasswordFunctionError extends Error {
 export function wrapPasswordFunction<Options extends object>(options: Options): Options {
   const { password } = options as { readonly password?: unknown };
   if (typeof password !== 'function') return options;
+
   const getPassword: PasswordFunction = async function (...args) {
     try {
       return await (password as PasswordFunction).apply(this, args);
@@ -26,5 +27,6 @@ export function wrapPasswordFunction<Options extends object>(options: Options): 
       throw new PasswordFunctionError('The password function threw an error.', { cause });
     }
   };
+
   return { ...options, password: getPassword };
 }

@@ -20,9 +20,11 @@ export function createPgPoolOpener({ Pool }: Pg, connectionOptions: DriverOption
 /** Reads the connection options from the application's pool. */
 export function getPgConnectionOptions(appPool: unknown): DriverOptions {
   const { options, Client } = Object(appPool) as { options?: DriverOptions; Client?: unknown };
+
   if (typeof options !== 'object' || typeof Client !== 'function') {
     throw new LockOptionsError('pool', 'must be a pg Pool. Pass the result of new Pool(), or use `url` instead.');
   }
+
   // pg makes `password` non-enumerable, so a spread omits it. `Client` is copied because the application may use a
   // custom class.
   const { password } = options;

@@ -31,10 +31,12 @@ export function createPostgresBatch<C extends string>(
     async run(batch) {
       const { rows, sent } = await run((index) => batch.map((values) => values[index] as string | number));
       const resultsByKey = new Map<string, TimedRow<C>>();
+
       for (const row of rows) {
         const [key] = batch[Number(row.position) - 1] as BatchValues;
         resultsByKey.set(key, { row, sent });
       }
+
       return resultsByKey;
     },
     isRolledBack: (error) => ROLLED_BACK_SQLSTATE.test(String(unwrapDriverError(error).code)),

@@ -80,6 +80,7 @@ export class PostgresDialect implements Dialect {
       const ddl = buildMarkTableDdl(this.#markTable, postgresMarkDialect);
       await createMarkTableEarly((text) => pool.query({ text }), ddl, openedAt, operationTimeoutMs);
     }
+
     return this.#createLockTable(pool, canNotify);
   }
 
@@ -153,17 +154,20 @@ export class PostgresDialect implements Dialect {
    */
   async #checkNotify(pool: PostgresPool): Promise<boolean> {
     const { table, listen, onWarning } = this.settings;
+
     try {
       await pool.query({ text: 'SELECT pg_notify($1, $2)', values: [table, ''] });
       return true;
     } catch (error) {
       if (diagnosePostgres(error).kind !== 'permanent') throw error;
+
       if (listen !== false) {
         onWarning(
           'sql-notify-denied',
           'The database role cannot call pg_notify, so waiters poll instead of being notified of a release. Grant EXECUTE on pg_notify if the server has it, or set `listen: false` to silence this warning.',
         );
       }
+
       return false;
     }
   }
@@ -177,12 +181,14 @@ export class PostgresDialect implements Dialect {
       // A PostgreSQL-compatible server may have no row-level security.
       if (!['permanent', 'unprepared'].includes(diagnosePostgres(error).kind)) throw error;
     });
+
     if (hidden?.rows.length) {
       this.settings.onWarning(
         'sql-row-level-security',
         `Row-level security is enabled on ${table}, and hides its rows. This is unsafe: writes fail, and reads such as getClaim() find nothing. ${ROW_SECURITY_ADVICE}`,
       );
     }
+
     return isNew;
   }
 
@@ -197,22 +203,26 @@ export class PostgresDialect implements Dialect {
     const [version, encoding, synchronousCommit] = (rows[0] ?? []).map(String);
     const configError = (message: string) =>
       new LockBackendError(message, { outcome: 'not-applied', backend: this.name });
+
     if (Number(version) < MIN_VERSION) {
       throw configError(
         `PostgreSQL ${String(version)} is too old for locks. Upgrade to PostgreSQL ${String(MIN_VERSION)} or newer.`,
       );
     }
+
     if (!['UTF8', 'SQL_ASCII'].includes(String(encoding))) {
       throw configError(
         `The database encoding is ${String(encoding)}, which cannot store every lock key. Use a database with the UTF8 encoding.`,
       );
     }
+
     if (synchronousCommit === 'off') {
       this.settings.onWarning(
         'sql-synchronous-commit',
         'synchronous_commit is off. After a PostgreSQL crash, the latest grants can be lost, and a lock that is still held can be granted again. Turn it on for the role that the locks use.',
       );
     }
+
     return { isTableNew };
   }
 }

@@ -113,6 +113,7 @@ export class PreparedStatements {
     params: Params<NoInfer<P>>,
   ): Promise<TimedResult<Columns<C>>> {
     const name = this.#usesNamedStatements ? this.#getName(statement) : undefined;
+
     try {
       const { rows, rowCount, sent } = await this.pool.query({
         name,
@@ -123,8 +124,10 @@ export class PreparedStatements {
       });
       return { rows: rows.map(statement.read), rowCount, sent };
     } catch (error) {
-      if (name === undefined || !PREPARED_STATEMENT_ERRORS.has(String((Object(error) as { code?: unknown }).code)))
+      if (name === undefined || !PREPARED_STATEMENT_ERRORS.has(String((Object(error) as { code?: unknown }).code))) {
         throw error;
+      }
+
       this.#usesNamedStatements = false;
       return await this.run(statement, params);
     }
@@ -132,8 +135,10 @@ export class PreparedStatements {
 
   #getName(statement: Statement): string {
     let name = this.#names.get(statement);
-    if (name === undefined)
+    if (name === undefined) {
       this.#names.set(statement, (name = `nestjs_locked_${hash('sha256', statement.text).slice(0, 24)}`));
+    }
+
     return name;
   }
 }
@@ -159,6 +164,7 @@ export class PostgresPool {
       discard(client);
       client = await checkOutClient(this.driverPool);
     }
+
     this.#busyClients.add(client);
     // No connection option or query option can override `pg.defaults.binary`.
     client.binary = false;
@@ -166,10 +172,12 @@ export class PostgresPool {
     let failure: unknown;
     try {
       if (this.#monitor.needsPing(client)) await this.#ping(client);
+
       if (this.abandoned.blocks(query)) {
         await this.abandoned.refresh(() => this.#listActiveSessions(client));
         if (this.abandoned.blocks(query)) throw createStalledError();
       }
+
       sent = this.#monitor.recordSend(client);
       this.abandoned.recordStart();
       const { rows, rowCount } = await this.#send(client, query);
@@ -182,6 +190,7 @@ export class PostgresPool {
         const timedOut = isTimeout(failure) ? { sessionId: client.processID, query, sentAt: sent } : undefined;
         this.abandoned.recordEnd(timedOut);
       }
+
       if (failure !== undefined && diagnosePostgres(failure).kind === 'connection') this.#monitor.recordFailure(client);
       else this.#monitor.recordReply(client);
       this.#busyClients.delete(client);
@@ -209,6 +218,7 @@ export class PostgresPool {
 
   async #listActiveSessions(client: PooledClient): Promise<ActiveSessions> {
     this.#monitor.recordSend(client);
+
     try {
       return (await this.#send(client, { text: LIST_ACTIVE_SESSIONS })).rows;
     } catch (error) {

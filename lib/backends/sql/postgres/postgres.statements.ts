@@ -91,6 +91,7 @@ export function postgresStatements(table: string, canNotify: boolean) {
     ...{ remainingMs: 'remaining', wantedMs: 'wanted', isShared: 'NULL::boolean', isWriterWaiting: 'NULL::boolean' },
     ...{ expiresAt: 'NULL::bigint', owner: 'NULL::text' },
   };
+
   // Builds the upsert for `acquire` and `acquireShared`. Given the row's `owner` column, `joinsQueue` returns the
   // condition under which a refused owner is appended to the queue.
   //
@@ -133,6 +134,7 @@ SELECT ${writtenColumns} FROM attempt
 UNION ALL
 SELECT ${snapshot} FROM ${table} WHERE name = :key AND NOT EXISTS (SELECT 1 FROM attempt)`;
   };
+
   // A writer's wait marker blocks new readers, so its TTL is capped in a shared row. The waiting writers keep
   // refreshing it.
   const capIfShared = (value: string, limit: number): string =>

@@ -75,10 +75,12 @@ export class PostgresTable implements LockTable {
   ): Promise<Grant | RowSnapshot | undefined> {
     const name = this.ownChannel.toStoredName(owner);
     const params = { key, owner: name, turns, leaseMs: Math.ceil(leaseMs), joinsQueue };
+
     if (this.#waiters.takeHandoff(name)) {
       const { rows, sent } = await this.#run('acquirer', this.sql.confirm, params);
       if (rows[0]) return parseGrant(rows[0], sent);
     }
+
     const taking = this.#take(key, name, turns, params.leaseMs);
     const taken = taking && (await taking);
     if (taken) return createGrant(parseToken(taken.row.first), taken.sent, turns, leaseMs);
@@ -172,6 +174,7 @@ export class PostgresTable implements LockTable {
       this.#contendedKeys.add(key);
       wake();
     };
+
     return this.#waiters.listen(key, onWake, owner && this.ownChannel.toStoredName(owner));
   }
 

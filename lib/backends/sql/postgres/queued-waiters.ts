@@ -23,10 +23,12 @@ export class QueuedWaiters {
   listen(key: string, wake: WakeCallback, name: string | undefined): Listener {
     return this.channel.listen(keyHash(key), (detail = '') => {
       const grantee = HANDOFF_PAYLOAD.exec(detail)?.[1];
+
       if (grantee !== undefined && name !== undefined) {
         if (grantee !== name) return;
         this.#handedOff.set(name, true, systemClock.mono() + PROVISIONAL_GRANT_MS);
       }
+
       wake();
     });
   }

@@ -106,6 +106,7 @@ export class WakeChannel {
     if (!this.settings.createClient || this.#silentConnections >= MAX_SILENT_CONNECTIONS) return;
     const now = systemClock.mono();
     const isProbeDue = this.#isListening && now - this.#verifiedAt >= PROBE_INTERVAL_MS;
+
     if (this.#client) {
       if (isProbeDue) void this.#verify(this.#client);
     } else if (now >= this.#retryAt) {
@@ -134,6 +135,7 @@ export class WakeChannel {
       this.#handleFailure(client);
       return;
     }
+
     await this.#verify(client);
   }
 
@@ -141,15 +143,18 @@ export class WakeChannel {
     const onLost = (): void => {
       this.#handleFailure(client);
     };
+
     client.on('error', onLost);
     client.on('end', onLost);
     client.on('notification', ({ payload = '' }) => {
       if (this.#client !== client) return;
       this.#eventCount++;
+
       if (payload === this.#probe?.payload) {
         this.#probe.onReceived();
         return;
       }
+
       const [name = ''] = payload.split(' ', 1);
       this.#wakes.wake(name, payload.slice(name.length + 1) || undefined);
     });
@@ -161,17 +166,21 @@ export class WakeChannel {
     if (outcome === 'lost' && !this.#isListening && this.#client === client) await this.#unlisten(client);
     if (this.#client !== client) return;
     this.#probe = undefined;
+
     if (outcome !== 'received') {
       this.#handleFailure(client);
       return;
     }
+
     this.#failures = this.#silentConnections = 0;
     this.#verifiedAt = systemClock.mono();
+
     if (!this.#isListening) {
       this.#isListening = true;
       // Notifications sent before now may have been missed, so all waiters must check their keys.
       this.#wakes.wakeAll();
     }
+
     this.#probeTimer?.cancel();
     this.#probeTimer = systemClock.setTimer(() => {
       if (!this.#wakes.isEmpty) this.#ensureListening();
@@ -201,6 +210,7 @@ export class WakeChannel {
       // The connection is broken, which explains the lost probe. Another connection may work.
       return;
     }
+
     if (++this.#silentConnections === MAX_SILENT_CONNECTIONS) this.settings.onGiveUp?.();
   }
 

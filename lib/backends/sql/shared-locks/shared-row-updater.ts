@@ -64,10 +64,12 @@ export class SharedRowUpdater {
     return new Promise<T>((resolve, reject) => {
       const entry = { change, resolve, reject };
       const nextBatch = this.#nextBatches.get(key);
+
       if (nextBatch) {
         nextBatch.push(entry);
         return;
       }
+
       void this.#processBatches(table, key, [entry], snapshot);
     });
   }
@@ -81,14 +83,17 @@ export class SharedRowUpdater {
     for (let [batch, known] = [firstBatch, snapshot]; batch.length > 0; known = undefined) {
       const next: PendingChange[] = [];
       this.#nextBatches.set(key, next);
+
       try {
         for (const settle of await applyBatch(table, key, batch, known)) settle();
       } catch (error) {
         // Each caller retries until its own timeout.
         for (const { reject } of batch) reject(error);
       }
+
       batch = next;
     }
+
     this.#nextBatches.delete(key);
   }
 }
@@ -109,6 +114,7 @@ async function applyBatch(
   const settlers = inOrder.map(({ change, resolve, reject }) => {
     try {
       const result = change.apply(draft);
+
       return () => {
         resolve(result as never);
       };
@@ -123,8 +129,11 @@ async function applyBatch(
   // The row is no longer shared: an exclusive holder has taken the key meanwhile.
   if (snapshot.isShared !== true) throw new RowChangedError();
   const startedAt = systemClock.mono();
-  if (await table.swapHolders(key, snapshot, { ...holders.columns, turns, isDurable, shouldNotify }, priority))
+
+  if (await table.swapHolders(key, snapshot, { ...holders.columns, turns, isDurable, shouldNotify }, priority)) {
     return settlers;
+  }
+
   for (const { change } of batch) change.conflicts++;
   const conflicts = Math.max(...batch.map(({ change }) => change.conflicts));
   const tookMs = systemClock.mono() - startedAt;

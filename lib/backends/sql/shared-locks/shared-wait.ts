@@ -17,6 +17,7 @@ export function createSharedWait(key: string, permits: number, run: RunOperation
       const ttlMs = Math.min(MIN_PERMIT_MARKER_MS + systemClock.mono() - since, MAX_PERMIT_MARKER_MS);
       return { ttlMs, refreshBelowMs: ttlMs / 2 };
     }
+
     return isWriterWaiting === true
       ? { ...marker, refreshBelowMs: Math.min(marker.refreshBelowMs, STALE_WRITER_MARKER_MS) }
       : marker;

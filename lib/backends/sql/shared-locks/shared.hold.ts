@@ -53,10 +53,12 @@ export class SharedHold implements Hold {
     const change = createReleaseChange(owner, keepMs);
     return await this.run(async (table, mayBeDone) => {
       const released = await this.updater.update(table, key, change);
+
       // Without the delay, this process could take the permit back before the waiters react.
       if (released?.hasPermitWaiters === true) {
         this.fairnessDelay.start(key, released.last, sent - this.#grantedAt, systemClock.mono() - sent);
       }
+
       return released !== undefined || mayBeDone;
     });
   }

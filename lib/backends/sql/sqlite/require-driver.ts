@@ -15,6 +15,7 @@ import type { SqliteDriver } from './engines/sqlite.driver.js';
 export function requireDriverFromCwd(name: string, error: unknown): SqliteDriver | undefined {
   // Rethrow unless the package itself is missing. A missing native binary has a different error code.
   if (!isModuleNotFound(error)) throw error;
+
   try {
     return createRequire(join(process.cwd(), 'package.json'))(name) as SqliteDriver;
   } catch (cause) {

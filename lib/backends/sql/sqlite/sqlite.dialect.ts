@@ -42,6 +42,7 @@ export class SqliteDialect implements Dialect {
     // Check the folder first, because the drivers have no specific error code for a missing folder.
     await access(dirname(file));
     const handle = open(file);
+
     try {
       this.#initialize(handle);
       const runner = new SqliteRunner(handle);
@@ -75,11 +76,13 @@ export class SqliteDialect implements Dialect {
         if (statement.columns.length > 0) return runner.get(statement, params);
         // Always flush marks to disk. A power failure stops every lock holder anyway, but job records must survive it.
         runner.handle.exec('PRAGMA synchronous = full');
+
         try {
           runner.update(statement, params);
         } finally {
           runner.handle.exec(`PRAGMA synchronous = ${this.settings.synchronous}`);
         }
+
         return undefined;
       },
     });

@@ -44,15 +44,19 @@ export function openSqlite(options: SqliteOptions): LockBackend {
  * share.
  */
 export function validateFilePath(file: unknown, option = 'file'): string {
-  if (typeof file !== 'string' || file.includes('\0'))
+  if (typeof file !== 'string' || file.includes('\0')) {
     throw new LockOptionsError(option, "must specify the path of a SQLite file, such as './locks.db'.");
+  }
+
   // SQLite treats an empty path as a private temporary database.
   const path = file.trim();
+
   if (path === '' || path === ':memory:') {
     throw new LockOptionsError(
       option,
       'must specify a file that processes can share, not an in-memory or temporary database. To lock within one process, use memory().',
     );
   }
+
   return path;
 }

@@ -18,13 +18,18 @@ export function openSqliteUrl(url: string, options: object = {}): LockBackend {
 /** Returns the file, and the options from the query string. */
 export function parseSqliteUrl(url: string): { readonly file: string } {
   const [, path, query] = /^sqlite:([^?#]*)(?:\?([^#]*))?$/i.exec(url.trim()) ?? [];
-  if (path === undefined)
+
+  if (path === undefined) {
     throw new LockOptionsError('url', `is not a valid SQLite URL. Use ${SQLITE_URL_FORMS}, and encode # as %23.`);
-  if (/^\/\/[^/]/.test(path))
+  }
+
+  if (/^\/\/[^/]/.test(path)) {
     throw new LockOptionsError(
       'url',
       `contains a host, but a SQLite URL takes only a file path. Use ${SQLITE_URL_FORMS}.`,
     );
+  }
+
   const queryOptions = Object.fromEntries(new URLSearchParams(query));
   return { ...queryOptions, file: decodeUrlPart(path.replace(/^\/\/\//, '/')) };
 }

@@ -22,6 +22,7 @@ export class WakeFiles {
 
   notify(key: string): void {
     const file = join(this.folder, getBucketName(key));
+
     try {
       touch(file);
     } catch {
@@ -94,6 +95,7 @@ export class WakeFiles {
 function touch(file: string): void {
   // Overwrite one byte instead of creating a new file. This causes a single watch event, and works on a full disk.
   const fd = openSync(file, constants.O_WRONLY | constants.O_CREAT, 0o666);
+
   try {
     writeSync(fd, TOUCH_BYTE, 0, 1, 0);
   } finally {

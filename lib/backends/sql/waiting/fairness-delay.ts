@@ -58,6 +58,7 @@ export class FairnessDelay {
   async wait(key: string, readStatus: () => Awaitable<RowStatus | undefined>, signal: AbortSignal): Promise<void> {
     const delay = this.#delays.take(key);
     if (delay === undefined) return;
+
     while (systemClock.mono() < delay.until && !signal.aborted) {
       await sleep(POLL_INTERVAL_MS, { keepAlive: true });
       const row = await readStatus();

@@ -54,16 +54,20 @@ export class PollSchedule {
   /** The delay before the next poll, given the row that this poll found. */
   nextDelayMs({ last, wantedMs, waitersAhead }: RowStatus, marker: WaitMarker, now: number): number {
     this.#firstPollAt ??= now;
+
     if (last !== this.#hold.last) {
       this.#hold = { last, seenAt: now };
       this.#holdsSeen++;
     }
+
     const baseMs = basePollIntervalMs(now - this.#hold.seenAt);
     const maxMs = Math.max(OTHERS_MAX_INTERVAL_MS, 2 * baseMs);
+
     if (waitersAhead !== undefined) {
       const turnMs = Math.min((now - this.#firstPollAt) / this.#holdsSeen / 2, MAX_TURN_DELAY_MS);
       return clamp(baseMs, waitersAhead * Math.max(baseMs, turnMs), maxMs);
     }
+
     if (wantedMs <= marker.ttlMs) return baseMs;
     return clamp(OTHERS_FACTOR * baseMs, (now - this.since) * INTERVAL_RATIO, maxMs);
   }

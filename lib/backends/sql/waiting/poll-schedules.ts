@@ -23,12 +23,15 @@ export class PollSchedules {
   ): Promise<void> {
     const id = `${String(since)} ${key}`;
     const schedule = this.#interrupted.take(id) ?? new PollSchedule(since);
+
     // The next part can begin before this one has finished its last poll.
     const keep = (): void => {
       const now = systemClock.mono();
       if (now - since >= MIN_WAIT_MS) this.#interrupted.set(id, schedule, now + KEEP_MS);
     };
+
     signal.addEventListener('abort', keep);
+
     try {
       await wait(schedule);
     } finally {

@@ -75,12 +75,15 @@ export async function waitUntilFree(
   strategy: WaitStrategy,
 ): Promise<void> {
   const woken = new AbortController();
+
   const wake = (): void => {
     // Without a reason, abort() would build a DOMException on every handoff.
     woken.abort(null);
   };
+
   const listener = table.listen(key, wake, strategy.owner);
   signal.addEventListener('abort', wake);
+
   try {
     while (!signal.aborted) {
       const marker = listener.isListening ? LISTENER_MARKER : schedule.marker(systemClock.mono());
@@ -98,6 +101,7 @@ export async function waitUntilFree(
     signal.removeEventListener('abort', wake);
     listener.close();
   }
+
   if (signal.aborted) await strategy.cancel?.();
 }
 
@@ -107,6 +111,7 @@ function untilDoneOrAborted(work: Promise<void>, signal: AbortSignal): Promise<v
       signal.removeEventListener('abort', end);
       resolve();
     };
+
     signal.addEventListener('abort', end);
     void work.then(end);
   });

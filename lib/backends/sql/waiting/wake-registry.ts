@@ -10,6 +10,7 @@ export class WakeRegistry<Detail = never> {
   add(name: string, wake: (detail?: Detail) => void): () => void {
     const callbacks = this.#callbacks.get(name) ?? new Set();
     this.#callbacks.set(name, callbacks.add(wake));
+
     return () => {
       callbacks.delete(wake);
       if (callbacks.size === 0 && this.#callbacks.get(name) === callbacks) this.#callbacks.delete(name);

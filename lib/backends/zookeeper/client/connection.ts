@@ -64,10 +64,12 @@ export class Connection {
       EPHEMERAL: encodeCreateBody(HOST_AND_PID, acl, 'EPHEMERAL'),
       EPHEMERAL_SEQUENTIAL: encodeCreateBody(HOST_AND_PID, acl, 'EPHEMERAL_SEQUENTIAL'),
     };
+
     const handleEnd = (reason: KeeperError): void => {
       this.#watches.end(reason);
       onEnded?.(reason);
     };
+
     this.#transport = new Transport({ ...settings, onEnded: handleEnd }, identity, (notification) => {
       const { kind, path } = notification.readEvent();
       this.#watches.handleEvent(path, kind === NODE_DELETED);
@@ -160,6 +162,7 @@ export class Connection {
    */
   async closeSession(timeoutMs: number): Promise<void> {
     const closing = this.#transport.write(encodeRequest('closeSession'), noop);
+
     try {
       await this.withTimeout(timeoutMs, closing, 'The server did not confirm in time that the session was closed.');
     } finally {

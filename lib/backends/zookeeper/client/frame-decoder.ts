@@ -15,6 +15,7 @@ export class FrameDecoder {
   *add(chunk: Buffer): Generator<Buffer> {
     this.#chunks.push(chunk);
     this.#bufferedBytes += chunk.length;
+
     for (let length = this.#nextFrameLength(); this.#bufferedBytes >= length; length = this.#nextFrameLength()) {
       const buffered = this.#chunks.length === 1 ? (this.#chunks[0] as Buffer) : Buffer.concat(this.#chunks);
       this.#chunks = buffered.length > length ? [buffered.subarray(length)] : [];
@@ -31,10 +32,13 @@ export class FrameDecoder {
     if (this.#bufferedBytes < 4) return 4 + 1;
     if ((this.#chunks[0] as Buffer).length < 4) this.#chunks = [Buffer.concat(this.#chunks)];
     const length = (this.#chunks[0] as Buffer).readInt32BE(0);
-    if (length < 0 || length > MAX_FRAME_BYTES)
+
+    if (length < 0 || length > MAX_FRAME_BYTES) {
       throw new Error(
         'The server sent an invalid ZooKeeper frame. Check that the host and port belong to a ZooKeeper server.',
       );
+    }
+
     return 4 + length;
   }
 }

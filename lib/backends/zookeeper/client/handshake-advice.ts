@@ -26,20 +26,29 @@ export function explainTlsFailure(error: SocketError, server: Server, options: C
   if (isUnreached(error)) return undefined;
   const address = `${server.host}:${String(server.port)}`;
   const code = error?.code ?? 'no error code';
-  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
+
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
     return `The certificate of ${address} is for another host. Use one of the certificate's names in the URL.`;
+  }
+
   if (code === 'CERT_HAS_EXPIRED') return `The certificate of ${address}, or its CA, has expired. Renew it.`;
   if (code === 'CERT_NOT_YET_VALID') return `The certificate of ${address} is not valid yet. Check the clocks.`;
-  if (UNKNOWN_CA_CODE.test(code))
+
+  if (UNKNOWN_CA_CODE.test(code)) {
     return `The certificate of ${address} is from an unknown CA. Set \`sslrootcert\` or \`tls.ca\` to that CA.`;
-  if (CERTIFICATE_ALERT.test(error?.message ?? ''))
+  }
+
+  if (CERTIFICATE_ALERT.test(error?.message ?? '')) {
     return `${address} rejected the connection. ${explainClientCertificate(options)}`;
+  }
+
   if (isClosedByServer(error) || code === 'ERR_SSL_WRONG_VERSION_NUMBER') {
     return (
       `${address} ended the TLS connection without a reason. Check that this port is its \`secureClientPort\`. ` +
       (findValidityProblem(options) ?? 'If so, check that the server accepts the client certificate.')
     );
   }
+
   return `The TLS handshake with ${address} failed (${code}).`;
 }
 
@@ -50,8 +59,10 @@ export function explainUnusableOptions(error: unknown): string {
 }
 
 function explainClientCertificate(options: ConnectionOptions): string {
-  if (!options.cert && !options.pfx && !options.secureContext)
+  if (!options.cert && !options.pfx && !options.secureContext) {
     return 'It requires a client certificate. Set `sslcert` and `sslkey`, or `tls.cert` and `tls.key`.';
+  }
+
   return (
     findValidityProblem(options) ??
     "Check that the server's trust store has the CA of the client certificate, and that neither has expired."

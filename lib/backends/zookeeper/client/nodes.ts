@@ -9,6 +9,7 @@ export async function ensurePath(connection: Connection, path: string): Promise<
   // The root znode always exists.
   if (path === '') return;
   const create = (): Promise<void> => ignoreNodeExists(connection.create(path, 'PERSISTENT'));
+
   try {
     await create();
   } catch (error) {

@@ -131,6 +131,7 @@ export class Transport {
       this.end(new KeeperError(CODES.connectionLoss, timeoutMessage));
       return operation;
     };
+
     return withTimeout(operation, timeoutMs, { onTimeout });
   }
 
@@ -172,6 +173,7 @@ export class Transport {
         else reject(new KeeperError(code));
         if (SESSION_GONE_CODES.has(code)) this.end(new KeeperError(code));
       };
+
       // If no request is in flight, the server is idle, so send immediately.
       if (this.#pending.size > 0) this.#corkUntilNextTick(socket);
       this.#lastRequestId = nextRequestId(this.#lastRequestId);
@@ -199,6 +201,7 @@ export class Transport {
     if (credentials !== undefined) this.#client.addAuthInfo('digest', Buffer.from(credentials));
     addInterceptor(manager, 'onSocketData', ([data, ...rest]: [Buffer, ...unknown[]], proceed) => {
       const forwardData = (frame: Buffer): unknown => proceed(frame, ...rest);
+
       try {
         for (const frame of this.#decoder.add(data)) if (!this.#endReason) this.#handleFrame(frame, forwardData);
       } catch (cause) {
@@ -213,11 +216,11 @@ export class Transport {
     });
     manager.on('state', (state) => {
       if (state === CONNECTED) this.#handleOpen();
-      else if (state === EXPIRED)
+      else if (state === EXPIRED) {
         this.end(new KeeperError(CODES.sessionExpired, 'The server reported that the session has expired.'));
-      else if (state === AUTH_FAILED)
+      } else if (state === AUTH_FAILED) {
         this.end(new KeeperError(CODES.authFailed, 'The server rejected the credentials.'));
-      else if (state === DISCONNECTED) this.end(this.#explainDisconnection(socketError));
+      } else if (state === DISCONNECTED) this.end(this.#explainDisconnection(socketError));
     });
   }
 

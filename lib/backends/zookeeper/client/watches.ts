@@ -21,7 +21,9 @@ export class DeletionWatches {
       this.#listeners.set(path, (listeners = new Set()));
       this.#startWatch(path);
     }
+
     listeners.add(listener);
+
     return () => {
       listeners.delete(listener);
     };

@@ -87,10 +87,12 @@ export function encodeRequest(operation: keyof typeof OPCODES, path?: string, re
   const message = Buffer.allocUnsafe(REQUEST_HEADER_BYTES + pathBytes + rest.length);
   message.writeInt32BE(message.length - 4, 0);
   message.writeInt32BE(OPCODES[operation], OPCODE_OFFSET);
+
   if (path !== undefined) {
     message.writeInt32BE(path.length, REQUEST_HEADER_BYTES);
     message.write(path, REQUEST_HEADER_BYTES + 4, 'latin1');
   }
+
   rest.copy(message, REQUEST_HEADER_BYTES + pathBytes);
   return message;
 }

@@ -113,13 +113,17 @@ export class Acquisition {
   async #attempt(connection: Connection): Promise<Hold | Busy | undefined> {
     let children: readonly string[] | undefined;
     if (this.#mayHaveUnknownNode) await this.#recoverNode(connection);
+
     if (!this.#node) {
       const enqueued = await this.parent.enqueue(connection, this.request);
       this.#node = enqueued.own;
       children = enqueued.children;
     }
-    if (this.parent.isSequenceExhausted(getNodeName(this.#node)))
+
+    if (this.parent.isSequenceExhausted(getNodeName(this.#node))) {
       return await this.#resetSequence(connection, this.#node);
+    }
+
     const outcome = await this.#waitForGrant(connection, this.#node, children);
     if (!outcome) this.#node = undefined;
     return outcome;
@@ -131,6 +135,7 @@ export class Acquisition {
     initialChildren: readonly string[] | undefined,
   ): Promise<Hold | Busy | undefined> {
     const name = getNodeName(node);
+
     for (let children = initialChildren; ;) {
       children ??= await this.parent.getChildren(connection);
       const listedAt = systemClock.mono();
@@ -189,6 +194,7 @@ export class Acquisition {
     const ownNames = (await this.parent.getChildren(connection)).filter((child) =>
       belongsToOwner(this.request.owner, child),
     );
+
     for (const name of this.parent.names.sortBySequence(ownNames).reverse()) {
       const path = `${this.parent.path}/${name}`;
       // Skip znodes that an earlier request of the same owner has already released.
@@ -199,6 +205,7 @@ export class Acquisition {
       // The znode belongs to an earlier session, so it can disappear at any time and must not be used.
       else await deleteGuaranteed(this.#session, node.path);
     }
+
     this.#mayHaveUnknownNode = false;
   }
 
@@ -213,9 +220,11 @@ export class Acquisition {
   #leaveQueue(): void {
     this.onEnd();
     if (this.#session.endSignal.aborted) return;
+
     if (this.#node) void this.parent.dequeue(this.#session, this.#node.path).catch(() => undefined);
-    else if (this.#mayHaveUnknownNode)
+    else if (this.#mayHaveUnknownNode) {
       void this.parent.removeOwnerNodes(this.#session, this.request.owner).catch(() => undefined);
+    }
   }
 }
 

@@ -27,6 +27,7 @@ export class CancellableWait {
     if (!this.#isQueued) this.request.onQueued?.();
     this.#isQueued = true;
     const unsubscribers: (() => void)[] = [];
+
     try {
       return await this.unlessCancelled<string>((resolve, reject) => {
         for (const path of paths) {

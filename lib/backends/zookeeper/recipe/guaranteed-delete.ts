@@ -19,11 +19,13 @@ export function deleteGuaranteed(session: Session, path: string): Promise<boolea
     const onError = (error: unknown): void => {
       if (isKeeperError(error, 'noAuth')) reject(toLockError(error));
     };
+
     let deletion = session.deletions.get(path);
     if (!deletion) {
       deletion = deleteWithRetries(session, path, onError).finally(() => session.deletions.delete(path));
       session.deletions.set(path, deletion);
     }
+
     void deletion.then(resolve);
   });
 }

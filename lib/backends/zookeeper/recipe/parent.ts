@@ -53,12 +53,14 @@ export class LockParent {
    */
   async enqueue(connection: Connection, request: Wish & { readonly owner: string }): Promise<EnqueueResult> {
     const prefix = this.names.getPrefix(request.owner, request);
+
     for (let attempt = 1; ; attempt++) {
       const creating = connection.create(`${this.path}/${prefix}`, 'EPHEMERAL_SEQUENTIAL');
       const listing = connection.getChildren(this.path);
       // Ignore a failed listing, so that the caller learns the name of its znode. The caller then lists the children
       // again.
       const listed = listing.catch(() => undefined);
+
       try {
         return { own: await creating, children: await listed };
       } catch (error) {
@@ -109,19 +111,23 @@ export class LockParent {
       if (isKeeperError(error, 'notEmpty')) return false;
       if (!isKeeperError(error, 'noNode')) throw error;
     }
+
     return true;
   }
 
   /** Deletes a znode from the queue. Resolves with `false` if it was already gone. */
   async dequeue(session: Session, path: string): Promise<boolean> {
     const removed = await deleteGuaranteed(session, path);
+
     // Without containers the server does not delete an empty parent. Do that in the background, as the release does not
     // depend on it.
-    if (!this.layout.containers)
+    if (!this.layout.containers) {
       session
         .getConnection(Infinity)
         .then((connection) => this.remove(connection))
         .catch(() => undefined);
+    }
+
     return removed;
   }
 
@@ -134,6 +140,7 @@ export class LockParent {
       session.keptNodes.delete(path);
       await this.dequeue(session, path);
     };
+
     session.keptNodes.add(path);
     dequeueAfterDelay().catch(() => undefined);
   }
@@ -144,6 +151,7 @@ export class LockParent {
       // Wait as long as an established session lives. Otherwise use the default timeout, as no session expiry would end
       // the wait.
       const connection = await session.getConnection(session.identity && Infinity);
+
       try {
         const names = (await this.#getCurrentChildren(connection)).filter((name) => belongsToOwner(owner, name));
         const paths = names.map((name) => `${this.path}/${name}`).filter((path) => !session.keptNodes.has(path));
@@ -157,6 +165,7 @@ export class LockParent {
 
   async #create(connection: Connection): Promise<void> {
     await ensurePath(connection, this.path.slice(0, this.path.lastIndexOf('/')));
+
     if (this.layout.containers) {
       try {
         await ignoreNodeExists(connection.create(this.path, 'CONTAINER'));
@@ -166,6 +175,7 @@ export class LockParent {
         this.layout.containers = false;
       }
     }
+
     await ensurePath(connection, this.path);
   }
 }

@@ -31,6 +31,7 @@ export function getQueuePosition(own: string, children: readonly string[], names
     if (nearer.length + 1 >= permits) return { blockers: [name, ...nearer.slice(0, permits - 1)], permits };
     nearer.push(name);
   }
+
   return { blockers: [], permits: permits < requested ? permits : undefined };
 }
 
@@ -43,6 +44,7 @@ export function getHolders(children: readonly string[], names: NodeNames): strin
     if (holders.length >= limit) break;
     holders.push(name);
   }
+
   return holders;
 }
 

@@ -14,6 +14,7 @@ export async function readHolds(connection: Connection, path: string, names: Nod
     if (isKeeperError(error, 'noNode')) return [];
     throw error;
   }
+
   const holds = getHolders(children, names).map(async (name): Promise<StoredHold> => {
     // If the znode has just been deleted, the key was still held when the queue was read.
     const node = await connection.stat(`${path}/${name}`);

@@ -44,8 +44,11 @@ export class ZookeeperHold implements Hold, SessionListener {
     this.count = turns;
     this.permits = permits;
     this.grantedMs = session.validityMs;
-    if (parent.names.parsePermits(path) === Infinity)
+
+    if (parent.names.parsePermits(path) === Infinity) {
       this.admits = async () => parent.admits(await session.getConnection(), path);
+    }
+
     session.listeners.add(this);
   }
 

@@ -22,6 +22,7 @@ export class ConnectionWaiters<T> {
         this.#waiters.delete(waiter);
         reject(createTimeoutError());
       };
+
       const timer = timeoutMs === Infinity ? undefined : setTimeout(onTimeout, timeoutMs);
       const waiter = { timer, resolve, reject };
       this.#waiters.add(waiter);
@@ -47,6 +48,7 @@ export class ConnectionWaiters<T> {
       clearTimeout(waiter.timer);
       this.#waiters.delete(waiter);
     }
+
     return waiters;
   }
 }

@@ -45,8 +45,11 @@ export class SessionDeadline {
   recordWrite(sentAt: number): void {
     const last = this.#unreported.at(-1) ?? this.#lastReported;
     if (sentAt - last >= MIN_SAMPLE_GAP * this.sessionMs) this.#unreported.push(sentAt);
-    while ((this.#unreported[0] ?? Infinity) <= sentAt - MAX_REPORT_DELAY * this.sessionMs)
+
+    while ((this.#unreported[0] ?? Infinity) <= sentAt - MAX_REPORT_DELAY * this.sessionMs) {
       this.#lastReported = this.#unreported.shift() as number;
+    }
+
     const deadline = Math.min(
       sentAt + VALID_AFTER_WRITE * this.sessionMs,
       this.#lastReported + VALID_AFTER_REPORT * this.sessionMs,

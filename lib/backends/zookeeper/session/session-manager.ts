@@ -60,12 +60,16 @@ export class SessionManager {
     const session = this.#current;
     this.#current = undefined;
     const deadline = systemClock.mono() + CLOSE_TIMEOUT_MS;
+
     if (session && session.keptNodes.size > 0) session.disconnect();
-    else if (session && !(await session.close(CLOSE_TIMEOUT_MS / 2)))
+    else if (session && !(await session.close(CLOSE_TIMEOUT_MS / 2))) {
       this.#closeOnServers(session, deadline - systemClock.mono());
+    }
+
     const abortCloses = (): void => {
       for (const closing of this.#pendingCloses.values()) closing.abort();
     };
+
     const cancelTimeout = startWatchdog(deadline - systemClock.mono(), abortCloses, true);
     await Promise.all(this.#pendingCloses.keys());
     cancelTimeout();
@@ -85,12 +89,14 @@ export class SessionManager {
 
   async #reconnectAndClose(identity: SessionIdentity, deadline: number, signal: AbortSignal): Promise<void> {
     const rotation = new ServerRotation(this.#settings.servers);
+
     while (systemClock.mono() < deadline) {
       await sleep(rotation.delayMs, { signal });
       if (signal.aborted) return;
       const connection = new Connection({ ...this.#settings, server: rotation.next() }, identity);
       const disconnect = (): void => connection.end(new KeeperError(CODES.connectionLoss, 'The backend was closed.'));
       signal.addEventListener('abort', disconnect);
+
       try {
         await connection.waitUntilOpen(REQUEST_TIMEOUT_MS * (this.#settings.getTlsOptions ? TLS_HANDSHAKE_FACTOR : 1));
         await connection.closeSession(REQUEST_TIMEOUT_MS);

@@ -170,6 +170,7 @@ export class Session {
   async close(timeoutMs: number): Promise<boolean> {
     this.#isClosed = true;
     const connection = this.#connection;
+
     if (!connection) {
       this.#end(sessionClosedError());
       return this.#identity === undefined;
@@ -194,14 +195,17 @@ export class Session {
     if (this.#isConnecting) return;
 
     this.#isConnecting = true;
+
     while (this.#needsConnection()) {
       await sleep(this.#rotation.delayMs, { signal: this.endSignal, keepAlive: true });
+
       try {
         if (this.#needsConnection()) await this.#connectTo(this.#rotation.next());
       } catch (error) {
         this.#handleConnectFailure(error);
       }
     }
+
     this.#isConnecting = false;
   }
 
@@ -278,6 +282,7 @@ export class Session {
     if (this.endSignal.aborted) return;
 
     const remainingMs = this.deadline - systemClock.mono();
+
     if (remainingMs <= 0) {
       this.#end(sessionExpiredError(this.#lastError));
       return;
@@ -291,6 +296,7 @@ export class Session {
   #handleConnectionEnd(connection: Connection, reason: KeeperError): void {
     this.#lastError = reason;
     if (this.endSignal.aborted) return;
+
     if (reason.code === CODES.sessionExpired) {
       this.#end(sessionExpiredError(reason));
       return;

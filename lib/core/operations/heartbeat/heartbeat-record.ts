@@ -82,14 +82,18 @@ export function fitRecord(record: HeartbeatRecord, maxLength: number): Heartbeat
     room -= length;
     return true;
   };
+
   // `revoke()` is waiting for these confirmations, so they come first, if necessary without their reason.
-  for (const holder of record.holders)
+  for (const holder of record.holders) {
     if (holder.revoke !== undefined && !addIfFits(holders, holder)) addIfFits(holders, { ...holder, revoke: '' });
+  }
+
   for (let index = 0; index < Math.max(record.holders.length, record.waits.length); index++) {
     const [holder, wait] = [record.holders[index], record.waits[index]];
     if (holder && holder.revoke === undefined) addIfFits(holders, holder);
     if (wait) addIfFits(waits, wait);
   }
+
   return { ...record, holders, waits, omitted: record.omitted + total - holders.length - waits.length };
 }
 

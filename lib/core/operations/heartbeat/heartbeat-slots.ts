@@ -57,10 +57,12 @@ export class HeartbeatSlots {
   /** @returns `undefined` if the reading is optional, there are many slots, and another such reading has just begun */
   async readAll(isOptional: boolean): Promise<AllHeartbeats | undefined> {
     const { count, text, now } = await this.#readCount();
+
     if (isOptional && count > OPTIONAL_READS.freeSlots) {
       const keepMs = count * OPTIONAL_READS.intervalMs;
       if (!(await this.client.replaceMark(LOOKUP_KEY, undefined, randomUUID(), keepMs))) return undefined;
     }
+
     const results = await this.#readRange(0, count);
     const needed = getCountIncluding(results.findLastIndex(({ isEmpty }) => !isEmpty));
     // A failure, for example of a user who may only read, just leaves the next reader with as much to read.
@@ -91,14 +93,17 @@ export class HeartbeatSlots {
       const first = Math.floor(Math.random() * size);
       // Trying neighbours would build long runs of occupied slots. An odd step never repeats a slot.
       const step = Math.floor(Math.random() * size) | 1;
-      for (let probe = 0; probe < Math.min(size, PROBES_PER_RANGE); probe++)
+
+      for (let probe = 0; probe < Math.min(size, PROBES_PER_RANGE); probe++) {
         yield start + ((first + probe * step) % size);
+      }
     }
   }
 
   /** Raises the number of slots so that readers see `slot`. Returns the backend's time. */
   async include(slot: number): Promise<number> {
     const needed = getCountIncluding(slot);
+
     // The number rarely changes, so a conflict can happen only a few times.
     for (;;) {
       const { count, text, now } = await this.#readCount();
@@ -126,8 +131,11 @@ export class HeartbeatSlots {
 
   async #readCount(): Promise<{ count: number; text: string | undefined; now: number }> {
     const { text, now } = await this.client.readMark(SLOT_COUNT_KEY);
-    if (text === undefined || /^\d{1,9}$/.test(text))
+
+    if (text === undefined || /^\d{1,9}$/.test(text)) {
       return { count: Math.min(Number(text ?? 0), MAX_SLOTS), text, now };
+    }
+
     throw new LockBackendError(`The mark "${SLOT_COUNT_KEY}" is not a number. Delete it from the backend.`, {
       outcome: 'not-applied',
     });

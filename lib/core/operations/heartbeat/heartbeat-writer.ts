@@ -53,11 +53,13 @@ export class HeartbeatWriter {
       // The backend may have lost the number of slots, for example through eviction. Readers would then skip this slot.
       if (this.#text !== undefined) await this.#includeSlot(this.#slot);
     }
+
     for (let conflicts = 0; conflicts < MAX_CONFLICTS; conflicts++) {
       if (this.#slot === undefined || this.#text === undefined) {
         await this.#claimSlot();
         return;
       }
+
       if (await this.#write(this.#slot, this.#text)) return;
       await this.#readSlot();
     }
@@ -85,12 +87,14 @@ export class HeartbeatWriter {
     await this.#includeSlot(0);
     // If the claim is interrupted, the next heartbeat makes the slot visible.
     this.#nextReadAt = -Infinity;
+
     for (const slot of this.slots.candidates()) {
       this.#slot = slot;
       if (!(await this.#write(slot, undefined))) continue;
       await this.#includeSlot(slot);
       return;
     }
+
     throw new LockBackendError('No heartbeat slot is free, because too many processes use this backend.', {
       outcome: 'not-applied',
     });

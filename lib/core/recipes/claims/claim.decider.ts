@@ -29,10 +29,12 @@ export class ClaimDecider {
     if (!this.#isAllowed(snapshot, first)) return { result: { claimed: false, grant: active } };
 
     const own = active?.owner === owner ? active : undefined;
+
     // Concurrent calls of one owner share a write, or n calls would need n² attempts. A call accepts the first change
     // only if it lasts long enough. It accepts any later one, whose writer has read the clock after this call did.
-    if (own && (changeCount > 1 || (changeCount === 1 && own.endsAt >= first.now + ttlMs)))
+    if (own && (changeCount > 1 || (changeCount === 1 && own.endsAt >= first.now + ttlMs))) {
       return { result: { claimed: true, grant: own } };
+    }
 
     const write = { token: own?.token ?? getNextToken(snapshot), endsAt: Math.ceil(now + ttlMs), owner };
     this.#ownTokens.add(write.token);

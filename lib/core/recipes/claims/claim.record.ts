@@ -22,11 +22,15 @@ export function isClaimKey(storeKey: string): boolean {
 
 /** @throws LockKeyError, which becomes HTTP 400, because an owner usually comes from a request */
 export function encodeOwner(owner: unknown): string {
-  if (typeof owner !== 'string' || owner === '' || Buffer.byteLength(owner) > MAX_OWNER_BYTES)
+  if (typeof owner !== 'string' || owner === '' || Buffer.byteLength(owner) > MAX_OWNER_BYTES) {
     throw new LockKeyError(`The owner of a claim must be a string of 1 to ${String(MAX_OWNER_BYTES)} bytes.`);
+  }
+
   // UTF-8 encodes every lone surrogate as U+FFFD, so two different owners would share a claim.
-  if (/[\p{Cc}\p{Cs}]/u.test(owner))
+  if (/[\p{Cc}\p{Cs}]/u.test(owner)) {
     throw new LockKeyError('The owner of a claim must not contain control characters or half a surrogate pair.');
+  }
+
   return Buffer.from(owner).toString('base64url');
 }
 
@@ -34,9 +38,12 @@ export function encodeOwner(owner: unknown): string {
 export function parseIfToken(options: object): bigint | undefined {
   if (!('ifToken' in options)) return undefined;
   const { ifToken } = options;
+
   // A number may have been rounded, and `undefined` would silently drop the condition.
-  if ((typeof ifToken === 'bigint' || typeof ifToken === 'string') && /^\d{1,40}$/.test(String(ifToken)))
+  if ((typeof ifToken === 'bigint' || typeof ifToken === 'string') && /^\d{1,40}$/.test(String(ifToken))) {
     return BigInt(ifToken);
+  }
+
   throw new LockKeyError(
     '`ifToken` must be the token of a claim, as a bigint or a decimal string. For a call without a condition, omit the option.',
   );

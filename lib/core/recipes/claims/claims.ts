@@ -108,6 +108,7 @@ export class Claims {
   async drain(drainMs: number): Promise<void> {
     if (this.#releases.size === 0) return;
     const ended = new AbortController();
+
     const waitUntilIdle = async (): Promise<void> => {
       while (this.#releases.size > 0 && !ended.signal.aborted) {
         await Promise.allSettled(this.#releases);
@@ -115,6 +116,7 @@ export class Claims {
         await setImmediate();
       }
     };
+
     await Promise.race([waitUntilIdle(), sleep(drainMs, { signal: ended.signal, keepAlive: true, clock: this.clock })]);
     ended.abort();
   }

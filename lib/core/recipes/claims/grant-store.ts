@@ -65,6 +65,7 @@ export class GrantStore {
     decide: (snapshot: GrantSnapshot, changeCount: number) => Decision<T>,
   ): Promise<T | undefined> {
     const seenTexts = new Set<string | undefined>();
+
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
       const { text, now } = await this.marks.read(markKey);
       seenTexts.add(text);
@@ -73,6 +74,7 @@ export class GrantStore {
       const keepMs = Math.ceil(Math.max(0, write.endsAt - now)) + RETENTION_MS;
       if (await this.marks.replace(markKey, text, formatGrant(write), keepMs)) return result;
     }
+
     return undefined;
   }
 
@@ -111,10 +113,12 @@ function formatGrant({ token, endsAt, owner }: Grant): string {
 function parseSnapshot(key: string, text: string | undefined, now: number): GrantSnapshot {
   if (text === undefined) return { active: undefined, lastToken: 0, now };
   const [, token, endsAt, owner] = /^(\d+) (\d+(?:\.\d+)?) \S+ (\S+)$/.exec(text) ?? [];
+
   if (owner === undefined) {
     const message = 'The stored record of this key is invalid, or comes from a newer release. It was left unchanged.';
     throw new LockBackendError(message, { key, outcome: 'not-applied' });
   }
+
   const grant = { token: Number(token), endsAt: Number(endsAt), owner };
   if (now < grant.endsAt) return { active: grant, lastToken: grant.token, now };
   return { active: undefined, expired: grant.endsAt > 0 ? grant : undefined, lastToken: grant.token, now };

@@ -16,6 +16,7 @@ export type LimitRequest = <T>(key: string, send: () => Promise<T>) => Promise<T
  */
 export function createClaimLimit(client: BackendClient, clock: Clock): LimitRequest {
   const limiter = new RequestLimiter(clock, MAX_RUNNING);
+
   return <T>(key: string, send: () => Promise<T>): Promise<T> => {
     const sendOrFailOthers = async (): Promise<T> => {
       try {
@@ -25,6 +26,7 @@ export function createClaimLimit(client: BackendClient, clock: Clock): LimitRequ
         throw error;
       }
     };
+
     return limiter.run(sendOrFailOthers, { createOverdueError: (cause) => createOverdueError(client, key, cause) });
   };
 }

@@ -36,6 +36,7 @@ async function acquire({ definition, stopSignal }: JobRuntime, options: RunNowOp
   stopSignal.throwIfAborted();
   const wait = new AbortController();
   const links = [stopSignal, signal].map((source) => forwardAbort(source, wait));
+
   try {
     return await definition.candidacy(wait.signal, options.wait === undefined ? undefined : waitMs);
   } catch (error) {
@@ -48,6 +49,7 @@ async function acquire({ definition, stopSignal }: JobRuntime, options: RunNowOp
 
 async function recordStart(job: JobRuntime, lease: HeldLease, work: JobWork): Promise<RecordedRun & { tick: number }> {
   const { text: previousText, record, now: since } = await job.records.read();
+
   // After a loss, the record may show the run of the next holder.
   if (!lease.isSafe) {
     job.stopSignal.throwIfAborted();
@@ -62,6 +64,7 @@ async function recordStart(job: JobRuntime, lease: HeldLease, work: JobWork): Pr
   // A forced run does not count towards the attempts after which a tick is given up.
   const run = { id: randomUUID(), tick, since, attempt: record.run?.attempt ?? 0 };
   const text = await job.records.replace(previousText, { ...before, run, ...next });
+
   if (text === undefined) {
     const { run: latest } = (await job.records.read()).record;
     const isOvertaken = latest !== undefined && latest.id !== record.run?.id;

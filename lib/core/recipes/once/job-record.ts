@@ -72,6 +72,7 @@ export function serializeJobRecord(record: JobRecord): string {
  */
 export function parseJobRecord(key: string, text: string | undefined): JobRecord {
   if (text === undefined) return {};
+
   try {
     const record: unknown = JSON.parse(text, (name, value: unknown) =>
       TIME_FIELDS.has(name) ? parseTime(name, value) : value,
@@ -80,6 +81,7 @@ export function parseJobRecord(key: string, text: string | undefined): JobRecord
   } catch {
     // Reported below. The parser's error is dropped because it can quote the stored text.
   }
+
   const message =
     'The job record (mark) of this key is invalid. Delete it from the backend. Its last run will then count as not done.';
   throw new LockBackendError(message, { key, outcome: 'not-applied' });

@@ -158,6 +158,7 @@ export class Job {
     const isUnsettled = tick !== undefined && tick > (record.settled ?? -Infinity);
     // The wait behind other jobs must not make a tick too old.
     if (isUnsettled && (now - throttledMs - tick <= withinMs || record.run?.tick === tick)) ticks.push(tick);
+
     try {
       if (this.signal.aborted) return;
       await Promise.all(ticks.map((each) => trigger((work) => this.#runner.enqueue(each, work))));
@@ -185,6 +186,7 @@ export class Job {
   #getTicksLostToSkew(now: number): number[] {
     const ticks: number[] = [];
     const wall = Math.min(this.context.clock.wall(), now + MAX_CLOCK_AHEAD_MS);
+
     for (
       let tick = this.schedule.nextDue(now);
       tick !== undefined && tick <= wall;
@@ -192,6 +194,7 @@ export class Job {
     ) {
       ticks.push(tick);
     }
+
     return ticks;
   }
 

@@ -50,6 +50,7 @@ export class Once {
       if (failure) throw failure.error;
       return value as T;
     }
+
     return undefined;
   }
 

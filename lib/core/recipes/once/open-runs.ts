@@ -41,6 +41,7 @@ export class OpenRuns {
         if (this.#current === run) this.#current = undefined;
         resolve('ended');
       };
+
       execution.then(onEnd, onEnd);
     });
   }
@@ -56,6 +57,7 @@ export class OpenRuns {
     if (lease.holderState === 'ended' && !lease.hasReentrantCalls) return;
 
     const cause = this.#findSkipCause(lease);
+
     if (cause === undefined) {
       this.#current = undefined;
       lease.context.incidents.onRunLeftBehind(lease);
@@ -76,6 +78,7 @@ export class OpenRuns {
       if (maxHoldMs < Infinity) return 'withinMaxHold';
       return lease.lostReason ? 'lostWithoutMaxHold' : 'noMaxHold';
     }
+
     if (this.waitsForCompletion) return 'waitForCompletion';
     if (this.hasTransaction) return this.#count >= MAX_OPEN_TRANSACTIONS ? 'openTransactions' : undefined;
     return this.#count >= MAX_OPEN_RUNS ? 'openRuns' : undefined;

@@ -69,8 +69,10 @@ export async function executeRun(
   let end: RunEnd = 'interrupted';
   const ownTexts = refundAtShutdown(records, lease, run);
   const lateMarker = run.mergeableStart && new LateMarker(records, lease, run.mergeableStart);
+
   try {
     const startedAt = clock.mono();
+
     // While the start was being written, the job may have been stopped, or the lease may have expired.
     if (!stopSignal?.aborted && lease.isSafe) {
       result = await run.callback();
@@ -135,6 +137,7 @@ async function recordOutcome(execution: Execution, record: SettledRecord): Promi
     for (const text of ownTexts) {
       isRecorded ||= await records.replaceWithRetry(text, record, { ...writeOptions, keepMs: run.keepMs });
     }
+
     isRecorded ||= await recordMergedEnd(records, run, record, writeOptions);
     return isRecorded;
   } finally {
@@ -160,6 +163,7 @@ async function recordUnfinished(
   if (!mergeableStart) return false;
 
   const failed = run.getSettledRecord(endedAt, 'failed');
+
   try {
     // No retries, because the tick is repeated without this write too.
     const { previous, isChanged } = await records.update((record) => mergeUnfinished(record, mergeableStart, failed));
@@ -195,6 +199,7 @@ function refundAtShutdown(records: Records, lease: HeldLease, run: RecordedRun):
   if (kind !== 'scheduled' || !interruptedRecord) return ownTexts;
   lease.setLastStep('shutdown', async () => {
     ownTexts.add(serializeJobRecord(interruptedRecord));
+
     // No retries, because the time for the shutdown is used up.
     try {
       const isRefunded = (await records.replace(text, interruptedRecord)) !== undefined;

@@ -85,6 +85,7 @@ export class RecordCorrector {
     const { records, retryLoop } = this.job;
     const lease = await retryLoop.acquire(this.job.definition.candidacy);
     if (!lease) return;
+
     const rewrite = async (): Promise<void> => {
       const snapshot = await records.read();
       const { schedule } = this.job.definition;
@@ -98,6 +99,7 @@ export class RecordCorrector {
         ...getNextField(schedule, Math.max(snapshot.now, settled)),
       });
     };
+
     try {
       await retryThrottled(this.job, rewrite, { holdsLock: true });
     } finally {
@@ -111,6 +113,7 @@ export class RecordCorrector {
     if (stopSignal.aborted) return;
     this.#stopWatch?.abort();
     const { signal } = (this.#stopWatch = new AbortController());
+
     for (let { now } = outdated; ;) {
       const { next, run, settled } = outdated.record;
       const previous = run?.tick ?? settled;

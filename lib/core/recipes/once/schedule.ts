@@ -21,8 +21,11 @@ export interface Schedule {
 export function every(ms: number): Schedule {
   // Like `setInterval`, this accepts a numeric string and drops fractions. A job record stores whole milliseconds.
   const periodMs = Math.trunc(ms);
-  if (!Number.isFinite(periodMs) || periodMs < 1)
+
+  if (!Number.isFinite(periodMs) || periodMs < 1) {
     throw new LockOptionsError('every', `must be at least 1 ms, got ${String(ms)}.`);
+  }
+
   const lastDue = (at: number): number => Math.floor(at / periodMs) * periodMs;
   return { lastDue, nextDue: (after) => lastDue(after) + periodMs };
 }

@@ -11,6 +11,7 @@ export function startStallMeter(clock: Clock, intervalMs: number): () => number 
   let dueAt: number;
   let timer: ClockTimer;
   const measure = (): number => (longestMs = Math.max(longestMs, clock.mono() - dueAt));
+
   const schedule = (): void => {
     dueAt = clock.mono() + intervalMs;
     timer = clock.setTimer(() => {
@@ -18,7 +19,9 @@ export function startStallMeter(clock: Clock, intervalMs: number): () => number 
       schedule();
     }, intervalMs);
   };
+
   schedule();
+
   return () => {
     timer.cancel();
     return measure();

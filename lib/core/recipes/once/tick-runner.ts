@@ -61,6 +61,7 @@ export class TickRunner {
 
   async #processPendingTicks(): Promise<void> {
     this.#isProcessing = true;
+
     try {
       while (this.#pendingTicks.oldest !== undefined && !this.job.stopSignal.aborted) {
         await this.#advance(this.#pendingTicks.oldest);
@@ -80,6 +81,7 @@ export class TickRunner {
     if (!snapshot) return;
     const aheadMs = tick - snapshot.now;
     const { settled = -Infinity } = snapshot.record;
+
     if (tick <= settled) {
       this.#skipTicks(settled);
     } else if (aheadMs > MAX_CLOCK_AHEAD_MS) {
@@ -110,6 +112,7 @@ export class TickRunner {
     if (!run) return;
 
     const execution = executeRun(this.job, lease, run);
+
     if ((await this.openRuns.waitFor(lease, run.tick, execution)) === 'ended') {
       this.#onRunEnd(this.#pendingTicks, run.tick, await execution);
     } else {
@@ -120,6 +123,7 @@ export class TickRunner {
   /** Takes the run's ticks out of the pending ones, so that this process does not repeat them beside that run. */
   async #followRunLeftBehind(tick: number, execution: Promise<RunResult>): Promise<void> {
     const ticks = this.#pendingTicks.splitOff(tick);
+
     try {
       this.#onRunEnd(ticks, tick, await execution);
     } catch (error) {
@@ -151,11 +155,13 @@ export class TickRunner {
     const { tick, work, runInContext } = due;
     const lateRun = overtakesLateRun(record, tick) ? record.run : undefined;
     const earlierAttempts = lateRun ? 0 : (record.run?.attempt ?? 0);
+
     if (record.run?.isLate && earlierAttempts >= MAX_ATTEMPTS) {
       this.job.context.incidents.onLastAttemptLate(lease);
       this.#skipTicks(tick);
       return undefined;
     }
+
     if (record.run && earlierAttempts >= MAX_ATTEMPTS) {
       // Gives up only the tick of the unfinished run. A newer tick starts again with its first attempt.
       await this.#giveUp(snapshot, record.run.tick ?? tick, record.run.since);

@@ -21,11 +21,13 @@ export function reportUnrunTicks(
   const missed: number[] = [];
   // After a change of the schedule, its ticks before `next` were never due.
   const first = schedule.nextDue(run || next === undefined ? settled : Math.max(settled, next - 1));
+
   for (let at = first; at !== undefined && at < tick; at = schedule.nextDue(at)) {
     const wasDuringRun = at <= (last?.ended ?? -Infinity) || at >= (run?.tick ?? Infinity);
     (wasDuringRun ? merged : missed).push(at);
     if (merged.length + missed.length === MAX_COUNTED_TICKS) break;
   }
+
   for (const [what, ticks] of [['merged', merged] as const, ['missed', missed] as const]) {
     const newest = ticks.at(-1);
     if (newest !== undefined) report(what, newest, ticks.length);

@@ -146,9 +146,11 @@ export class CacheEntry {
   async #set(key: string, value: unknown, ttlMs: number): Promise<void> {
     const { cache, stores } = this.access;
     const result = await throwOnStoreError(stores, () => cache.set(key, value, ttlMs));
+
     // cache-manager returns the value, which may itself be `false`.
-    if (result === false && value !== false)
+    if (result === false && value !== false) {
       throw new Error('The cache passed to refresh() did not store a value: set() returned false. Check its errors.');
+    }
   }
 
   #classifyAge({ at }: CacheMetadata): 'fresh' | 'stale' | 'outdated' {

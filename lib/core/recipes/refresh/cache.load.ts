@@ -60,6 +60,7 @@ export class CacheLoad {
       if (this.#hasNewValue(snapshot)) return { value: snapshot.value, isCached: true };
       // A running holder with the same cache would at least have written the metadata. A dead or frozen one may not.
       isUnshared = followsRelease && snapshot.state === 'missing' && !this.entry.isMissExpected(snapshot);
+
       if (!isUnshared) {
         // Skips the write if the cache is failing, because it would only delay the callers. Without the lease, it could
         // overwrite the timestamp of a newer value.
@@ -69,6 +70,7 @@ export class CacheLoad {
     } finally {
       await lease[Symbol.asyncDispose]();
     }
+
     // This process has paused, so another one may have taken over.
     if (!isUnshared) return await this.run(onUnshared, false);
     onUnshared();
@@ -93,12 +95,14 @@ export class CacheLoad {
 
   async #loadWithLock(lease: InternalLease, snapshot: CacheSnapshot): Promise<LoadResult> {
     const value = await runWithLeases(this.locker, [lease], () => this.#load());
+
     try {
       lease.assertHeld();
     } catch {
       // The lease was lost, so another process may have cached a newer value. The lease reports the loss itself.
       return { value, isCached: false };
     }
+
     return await this.#writeToCache(value, snapshot);
   }
 

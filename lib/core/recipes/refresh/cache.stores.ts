@@ -39,6 +39,7 @@ export async function throwOnStoreError<T>(stores: readonly KeyvStore[], write: 
     if (!watchedStores.has(store)) store.on('error', recordWriteError);
     watchedStores.add(store);
   }
+
   const errors: WriteErrors = {};
   const result = await writeErrors.run(errors, write);
   if (errors.first) throw errors.first.error;

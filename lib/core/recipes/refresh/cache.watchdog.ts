@@ -28,6 +28,7 @@ export class CacheWatchdog {
       if (this.#calls.size === 0) this.#lastReplyAt = startedAt;
       this.#calls.set(reject, startedAt);
       this.#timer ??= this.#scheduleCheck(OPERATION_TIMEOUT_MS);
+
       const onSettled = (): void => {
         this.#lastReplyAt = this.#readTime();
         this.#calls.delete(reject);
@@ -35,6 +36,7 @@ export class CacheWatchdog {
         this.#timer?.cancel();
         this.#timer = undefined;
       };
+
       operation().finally(onSettled).then(resolve, reject);
     });
   }
@@ -51,6 +53,7 @@ export class CacheWatchdog {
   #checkTimeouts(): void {
     const now = this.#readTime();
     const isUnresponsive = now - this.#lastReplyAt >= OPERATION_TIMEOUT_MS;
+
     for (const [reject, startedAt] of this.#calls) {
       if (!isUnresponsive && now - startedAt < MAX_CALL_MS) break;
       this.#calls.delete(reject);
@@ -60,6 +63,7 @@ export class CacheWatchdog {
         ),
       );
     }
+
     this.#timer = this.#calls.size > 0 ? this.#scheduleCheck(OPERATION_TIMEOUT_MS / 4) : undefined;
   }
 }

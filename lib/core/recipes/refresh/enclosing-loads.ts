@@ -18,6 +18,7 @@ export const enclosingLoads = new ContextSlot<readonly LoadMarker[]>();
 
 /** Records that the calling code can see the uncommitted writes of a transaction. */
 export function recordLoadSource(transaction: Transaction): void {
-  for (const load of enclosingLoads.getStore() ?? [])
+  for (const load of enclosingLoads.getStore() ?? []) {
     if (load.isRunning && !transaction.outerLoads?.includes(load)) load.sources.add(transaction);
+  }
 }

@@ -15,10 +15,12 @@ export function raceWithSignal<T>(
   if (!signal) return start();
   return new Promise((resolve, reject) => {
     const abort = (): void => reject(new LockAbortedError({ ...errorContext, cause: signal.reason }));
+
     if (signal.aborted) {
       abort();
       return;
     }
+
     // Many callers can share one signal, such as a shutdown signal.
     setMaxListeners(0, signal);
     signal.addEventListener('abort', abort, { once: true });

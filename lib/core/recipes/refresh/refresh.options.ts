@@ -51,10 +51,14 @@ export function prepareRefresh(options: RefreshOptions, defaults: Settings): Ref
 /** Validates the arguments at run time, for callers without type checking. */
 export function assertRefreshArguments(cache: unknown, load: unknown): void {
   const candidate = Object(cache) as Partial<RefreshCache>;
-  if (typeof candidate.get !== 'function' || typeof candidate.set !== 'function')
+
+  if (typeof candidate.get !== 'function' || typeof candidate.set !== 'function') {
     throw new LockOptionsError('cache', 'must have the methods get(key) and set(key, value, ttlMs).');
-  if (typeof load !== 'function')
+  }
+
+  if (typeof load !== 'function') {
     throw new LockUsageError(
       'refresh(cache, key, options, load) needs a function that loads the value as its last argument.',
     );
+  }
 }

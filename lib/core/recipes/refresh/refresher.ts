@@ -89,12 +89,16 @@ export class Refresher {
     const { settings, signal } = request;
     const lockKey = toStoreKey(settings.namespace, toStoreKey('', key) + LOCK_SUFFIX);
     const errorContext = { key: lockKey, backend: this.context.backend.name };
-    if (key.endsWith(METADATA_SUFFIX))
+
+    if (key.endsWith(METADATA_SUFFIX)) {
       return await raceWithSignal(() => this.#loadWithoutCache(key, work), signal, errorContext);
+    }
+
     const state = this.#getCacheState(cache);
     const entry = new CacheEntry(this.context, this.locker.id, state, key, request);
     const snapshot = await entry.read();
     if (isUsable(snapshot) && snapshot.metadata.by !== this.locker.id) this.#unsharedKeys.delete(lockKey);
+
     if (snapshot.state === 'fresh') {
       this.#interrupted.delete(lockKey);
       return snapshot.value;
@@ -113,19 +117,24 @@ export class Refresher {
       acquire,
       async () => await work(),
     );
+
     const load = (): Promise<LoadResult> => {
       if (snapshot.state === 'unknown' || this.#unsharedKeys.has(lockKey)) return cacheLoad.runWithoutLock();
       return cacheLoad.run(() => this.#unsharedKeys.add(lockKey));
     };
+
     const loadRequest = { running, key, lockKey, settings, cacheLoad, load };
+
     if (isUsable(snapshot) && !isInterrupted) {
       if (!running.has(key) && !this.#coolingDown.has(lockKey)) void this.#reload(loadRequest);
       return snapshot.value;
     }
+
     if (isUsable(snapshot)) {
       const result = await raceWithSignal(() => this.#reload(loadRequest), signal, errorContext);
       return (result ?? snapshot).value;
     }
+
     const { value } = await raceWithSignal(
       () => this.#joinOrStartLoad(loadRequest, errorContext),
       signal,
@@ -161,12 +170,14 @@ export class Refresher {
   ): Promise<LoadResult> {
     const existing = loadRequest.running.get(loadRequest.key);
     if (!existing) return await this.#startLoad(loadRequest);
+
     if (enclosingLoads.getStore()?.includes(existing.cacheLoad.marker)) {
       throw new LockUsageError(
         'The load function of refresh() called refresh() for the same key, so it would wait for itself. Remove the recursive call.',
         errorContext,
       );
     }
+
     // A load from before a pause may return data that is older than the value that has just expired.
     if (existing.pauses.hasPaused()) return await this.#startLoad(loadRequest);
     await Promise.allSettled([existing.result]);
@@ -207,6 +218,7 @@ export class Refresher {
    */
   async #reload(loadRequest: LoadRequest): Promise<LoadResult | undefined> {
     const { lockKey, settings } = loadRequest;
+
     try {
       const result = await detached(() => enclosingLoads.run([], () => this.#startLoad(loadRequest)));
       if (!result.isCached) this.#startCooldown(lockKey);

@@ -48,13 +48,18 @@ export function refuseLateQueries(root: object, monitor: StatementMonitor): void
     running.add(sent);
     return await sent.finally(() => running.delete(sent));
   };
+
   // Every query builder of a transaction sends its query through that transaction's executor, or through a copy.
   const watchExecutor = (executor: object): object => {
     addInterceptor(executor, 'executeQuery', (args, send) => run(() => send(...args)));
-    for (const name of EXECUTOR_COPIERS)
+
+    for (const name of EXECUTOR_COPIERS) {
       addInterceptor(executor, name, (args, copy) => watchExecutor(copy(...args) as object));
+    }
+
     return executor;
   };
+
   const watch = (tx: object): object => {
     watchExecutor((tx as ControlledTransaction).getExecutor());
     for (const name of TRANSACTION_COPIERS) addInterceptor(tx, name, (args, copy) => watch(copy(...args) as object));
@@ -65,7 +70,9 @@ export function refuseLateQueries(root: object, monitor: StatementMonitor): void
     for (const name of ['releaseSavepoint', 'rollbackToSavepoint']) interceptCommand(tx, name, run);
     return tx;
   };
+
   watch(root);
+
   for (const name of ['commit', 'rollback']) {
     interceptCommand(root, name, async (send) => {
       isEnding = true;

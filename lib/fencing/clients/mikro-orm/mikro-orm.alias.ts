@@ -29,24 +29,32 @@ export function forwardToOriginal(alias: Entity, getCurrent: () => EntityOwner):
     get: () => getState(original).__initialized,
     set: (isInitialized: boolean) => (getState(original).__initialized ||= isInitialized),
   });
+
   for (const { name, mappedBy, inversedBy } of listProperties(alias)) {
     const collection = alias[name];
     const otherSide = mappedBy ?? inversedBy;
-    if (isCollection(collection) && collection !== original[name])
+
+    if (isCollection(collection) && collection !== original[name]) {
       forwardCollection(collection, original[name] as Collection);
+    }
+
     Object.defineProperty(alias, name, {
       get: () => original[name],
       set(value: unknown) {
         // `invoice.order = alias` propagates to here. MikroORM would take the alias for a former order, and detach it.
         const target = getTarget(resolveAlias(value));
-        if (otherSide && target && getTarget(target[otherSide]) === alias)
+
+        if (otherSide && target && getTarget(target[otherSide]) === alias) {
           setRelation(target, otherSide, resolveAlias(target[otherSide]));
+        }
+
         original[name] = resolveAlias(value);
       },
       enumerable: Object.hasOwn(alias, name),
       configurable: true,
     });
   }
+
   // A flush can reach the alias through a relation or `persist()`. It must find no change there if it writes the
   // original too, or if the original has lost its snapshot because its row was deleted.
   Object.defineProperty(getState(alias), '__originalEntityData', {
@@ -77,10 +85,12 @@ const accepting = new WeakSet<object>();
  */
 export function acceptAliases(original: Entity, request: EntityOwner): void {
   resolveArguments(request.getUnitOfWork(false), ['remove', 'scheduleOrphanRemoval', 'cancelOrphanRemoval']);
+
   for (const { name, kind, mappedBy, inversedBy } of listProperties(original)) {
     const value = original[name];
     const otherSide = mappedBy ?? inversedBy;
     if (!otherSide || kind === '1:m') continue;
+
     for (const related of isCollection(value) ? value.getItems(false) : [getTarget(value)]) {
       const relation = related?.[otherSide];
       if (isCollection(relation)) acceptAliasItems(relation);
@@ -100,6 +110,7 @@ export function acceptAliasItems(collection: Collection): void {
 function resolveArguments(target: object, methods: readonly string[], resolve = resolveAlias): void {
   if (accepting.has(target)) return;
   accepting.add(target);
+
   for (const name of methods) {
     addInterceptor(target, name, ([first, ...rest], proceed) => {
       const isList = Symbol.iterator in Object(first) && !getTarget(first);

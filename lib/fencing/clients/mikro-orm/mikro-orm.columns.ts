@@ -73,11 +73,13 @@ export class ColumnKeeper {
   /** @param reloaded The entity with the values of its row, or its copy in a fork. */
   noteReloadByHook(entity: Entity, reloaded: Entity): void {
     const values = this.#em.getComparator().prepareEntity(reloaded);
+
     // A query for other columns, or in a fork, leaves a branch's assignment in place.
     for (const { name, value } of this.#assignments.get(entity) ?? []) {
       const [owner, field] = locate(entity, name);
       if (owner?.[field] === value) Reflect.deleteProperty(values, name);
     }
+
     this.#addLoaded(entity, values);
   }
 
@@ -88,15 +90,18 @@ export class ColumnKeeper {
   /** Call this before MikroORM applies a reply. */
   saveAssignments(): void {
     this.#forgetReplacedLoads();
+
     for (const write of this.#writes.values()) {
       const { entity, payload, persisted, type } = write.changeSet;
       const snapshot = getState(entity).__originalEntityData;
       const hasNewSnapshot = snapshot !== write.snapshot;
+
       if (persisted && hasNewSnapshot) {
         // The hooks after the statement are running. This reply may reload the entity, which is no assignment.
         this.finish(write.changeSet);
         continue;
       }
+
       write.snapshot = snapshot;
       if (persisted) this.#restoreAssignments(write);
       else if (type !== 'create' && hasNewSnapshot) write.isReloaded = true;
@@ -112,6 +117,7 @@ export class ColumnKeeper {
   refreshExtraUpdates(): void {
     for (const [entity, names, values, origin] of getUnitOfWork(this.#em).getExtraUpdates()) {
       if (!Array.isArray(names) || !Array.isArray(values)) continue;
+
       for (const [index, name] of names.entries()) {
         if (entity[name] === undefined) continue;
         // The payload has the column's default if the INSERT has returned it.
@@ -153,6 +159,7 @@ export class ColumnKeeper {
       const loaded = this.#loaded.get(entity);
       if (loaded) for (const name of this.#listDifferences(entity, loaded)) Reflect.deleteProperty(loaded, name);
     }
+
     this.#recentlyLoaded.clear();
   }
 
@@ -160,6 +167,7 @@ export class ColumnKeeper {
     const returned = assignments.filter(({ name, sent }) => changeSet.payload[name] !== sent);
     if (returned.length === 0) return;
     const differences = this.#listDifferences(changeSet.entity, getStored(changeSet));
+
     for (const { name, value } of returned) {
       const [owner, field] = locate(changeSet.entity, name);
       const isOverwritten = !differences.includes(name);

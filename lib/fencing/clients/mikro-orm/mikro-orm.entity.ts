@@ -148,13 +148,17 @@ export function listProperties(entity: Entity): Property[] {
 /** Includes the new entities that a flush would reach through a relation. */
 export function listEntities(em: EntityOwner): Entity[] {
   const entities = new Set([...getIdentityMap(em), ...em.getUnitOfWork(false).getPersistStack()]);
+
   for (const entity of entities) {
     for (const { name } of getState(entity).__meta.relations) {
       const value = entity[name];
-      for (const target of isCollection(value) ? value.getItems(false) : [getTarget(value)])
+
+      for (const target of isCollection(value) ? value.getItems(false) : [getTarget(value)]) {
         if (target) entities.add(target);
+      }
     }
   }
+
   return [...entities];
 }
 
@@ -167,6 +171,7 @@ export function listReloadedOwners(entity: Entity): string[] {
     const collection = kind === 'm:1' && inversedBy ? getTarget(entity[name])?.[inversedBy] : undefined;
     return isCollection(collection) && !collection.isDirty() && collection.contains(entity, false);
   };
+
   return getState(entity)
     .__meta.relations.filter(isReloaded)
     .map(({ name }) => name);

@@ -46,6 +46,7 @@ export async function flushAfter(em: Manager, tx: object, body: () => unknown): 
 
 async function flush(em: Manager): Promise<void> {
   const checkedEntities = new Set(listEntities(em));
+
   try {
     await em.flush();
   } catch (error) {

@@ -12,10 +12,12 @@ export class ChangeSetGroups {
   /** Puts a change set at the end of its group, also if it is in that group already. */
   append(changeSet: ChangeSet): void {
     const previous = [...this.#last].find((last) => shareGroup(last, changeSet));
+
     if (previous) {
       this.#last.delete(previous);
       this.#followed.add(previous);
     }
+
     this.#followed.delete(changeSet);
     this.#last.add(changeSet);
   }

@@ -14,6 +14,7 @@ export function findInjectedManager(
 ): RequestManager | undefined {
   if (!isScoped(instance)) return undefined;
   const providers = new Set([instance]);
+
   for (const provider of providers) {
     for (const { value } of Object.values(Object.getOwnPropertyDescriptors(provider)) as { value?: unknown }[]) {
       if (isScoped(value)) providers.add(value);
@@ -21,6 +22,7 @@ export function findInjectedManager(
       if (manager && manager.config === em.config && manager.global !== true) return manager;
     }
   }
+
   if (em.getContext(false).global === true) {
     warnOnce(
       'fencing-request-manager-missing',
@@ -28,6 +30,7 @@ export function findInjectedManager(
         'filters, because the fenced transaction does not apply them. Inject it into a property that is not a #private field.',
     );
   }
+
   return undefined;
 }
 

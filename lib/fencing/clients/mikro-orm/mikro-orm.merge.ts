@@ -50,13 +50,16 @@ export function mergeEntities(tx: EntityOwner, request: EntityOwner, options: Me
   // Each step needs the result of the previous one for the related entities too.
   for (const { own, fresh } of duplicates) setOriginal(fresh, own);
   for (const { own, fresh } of duplicates) mergeColumns(own, fresh, comparator);
+
   for (const { own, fresh } of pairs) {
     getState(fresh).__em = request;
     mergeRelations(own, fresh, request);
     identityMap.store(own);
   }
+
   for (const { fresh } of duplicates) forwardToOriginal(fresh, getCurrent);
   for (const { own } of duplicates) acceptAliases(own, request);
+
   for (const identity of deleted) {
     const own = identityMap.getByHash(...identity);
     const isCreatedAgain = getIdentityMap(tx).getByHash(...identity) !== undefined;
@@ -80,9 +83,12 @@ function mergeColumns(own: Entity, fresh: Entity, comparator: Comparator): void 
   const freshState = getState(fresh);
   state.__initialized ||= freshState.__initialized;
   if (freshState.__populated !== undefined) state.__populated = freshState.__populated;
+
   // A reference has the base class until its row is loaded.
-  if (fresh.constructor.prototype instanceof own.constructor)
+  if (fresh.constructor.prototype instanceof own.constructor) {
     Object.setPrototypeOf(own, Object.getPrototypeOf(fresh) as object);
+  }
+
   // A flush would write every value of a mere reference.
   if (!state.__initialized) return;
   const { __originalEntityData: after = {}, __loadedProperties: loaded } = freshState;
@@ -93,11 +99,15 @@ function mergeColumns(own: Entity, fresh: Entity, comparator: Comparator): void 
     const field = property.embedded?.[1] ?? property.name;
     // An embeddable that is not stored as JSON has a column for each of its properties.
     const embeddedColumns = property.object ? undefined : property.embeddedProps;
+
     if (embeddedColumns && haveSameClass(target[field], source[field])) {
-      for (const child of Object.values(embeddedColumns))
+      for (const child of Object.values(embeddedColumns)) {
         merge(target[field] as Values, source[field] as Values, child);
+      }
+
       return;
     }
+
     const keys = listSnapshotKeys(property).filter((key) => after[key] !== undefined || loaded.has(key));
     // The request cannot have an unflushed change to a version, a formula or a property that it has not loaded.
     const isWritable = state.__meta.comparableProps.some(({ name }) => name === property.name);
@@ -111,8 +121,10 @@ function mergeColumns(own: Entity, fresh: Entity, comparator: Comparator): void 
     for (const key of listSnapshotKeys(property)) before[key] = after[key];
   };
 
-  for (const property of listProperties(fresh))
+  for (const property of listProperties(fresh)) {
     if (!property.mappedBy && property.kind !== 'm:n') merge(own, fresh, property);
+  }
+
   for (const { name, primary } of state.__meta.props) if (primary && name in after) before[name] ??= after[name];
   for (const name of loaded) state.__loadedProperties.add(name);
 }
@@ -135,13 +147,16 @@ function moveRelation(entity: Entity, { name, inversedBy }: Property, value: unk
 function mergeRelations(own: Entity, fresh: Entity, request: EntityOwner): void {
   const comparator = request.getComparator();
   const { __loadedProperties: loaded } = getState(fresh);
+
   for (const { name, mappedBy } of listProperties(fresh).filter(({ kind }) => kind !== 'scalar')) {
     const value = fresh[name];
+
     if (isCollection(value)) {
       own[name] ??= Object.assign(value, { owner: own });
       mergeCollection(own[name] as Collection, value, request);
       continue;
     }
+
     const isInverseSide = mappedBy !== undefined;
     const isLoaded = value !== undefined || loaded.has(name);
     // A change to the inverse side of a one-to-one relation shows only in the column of its old or new owner.
@@ -163,6 +178,7 @@ function isUnflushed(entity: Entity | undefined, name: string, comparator: Compa
 /** Whether the request has yet to flush the addition or removal of an item. */
 function isUnflushedItem(collection: Collection, item: Entity, request: EntityOwner): boolean {
   const { mappedBy } = collection.property;
+
   // An inverse side can stay dirty after a flush, so the owning side decides if it is loaded.
   if (mappedBy && getState(item).__initialized) {
     const owningSide = item[mappedBy];
@@ -172,6 +188,7 @@ function isUnflushedItem(collection: Collection, item: Entity, request: EntityOw
     if (!isCollection(owningSide)) return isUnflushed(item, mappedBy, request.getComparator());
     if (owningSide.isInitialized()) return isUnflushedItem(owningSide, collection.owner, request);
   }
+
   const has = (items: Entity[] = []): boolean => items.some((other) => getOriginal(other) === item);
   return collection.isDirty() && has(collection.getSnapshot()) !== has(collection.getItems(false));
 }

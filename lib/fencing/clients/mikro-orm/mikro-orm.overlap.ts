@@ -41,8 +41,11 @@ const insideFlush = new ContextSlot<true>();
 /** Checks the changes and flushes that pass through the manager's unit of work. */
 export function watchUnitOfWork(em: EntityOwner): void {
   const uow = getUnitOfWork(em);
-  for (const name of ['persist', 'remove', 'scheduleOrphanRemoval', 'cancelOrphanRemoval'])
+
+  for (const name of ['persist', 'remove', 'scheduleOrphanRemoval', 'cancelOrphanRemoval']) {
     addInterceptor(uow, name, checkAndProceed);
+  }
+
   addInterceptor(uow, 'commit', (args, commit) => {
     checkOverlap();
     return insideFlush.run(true, commit, ...args);

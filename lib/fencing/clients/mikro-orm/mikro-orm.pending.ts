@@ -102,8 +102,9 @@ export class PendingKeeper {
 
   /** MikroORM only forgets an entity that is removed during its INSERT, because it seems to have no row. */
   repeatEarlyRemovals(): void {
-    for (const entity of this.#listForgotten())
+    for (const entity of this.#listForgotten()) {
       if (getState(entity).__managed) this.#uow.remove(entity, undefined, { cascade: false });
+    }
   }
 
   /** Returns the work that other branches have added. A changed entity is included so that a query flushes it first. */
@@ -112,10 +113,12 @@ export class PendingKeeper {
     // In MikroORM 6, `shouldAutoFlush()` looks at every entity of the type, so it runs once for each type.
     const types = new Set([...uow.getPersistStack()].map((entity) => getState(entity).__meta));
     const queuedTypes = new Set([...types].filter((type) => uow.shouldAutoFlush(type)));
+
     const isAdded = (entity: Entity): boolean => {
       if (isNew(entity)) return !this.#ownCreations.has(entity);
       return queuedTypes.has(getState(entity).__meta) && isChanged(this.#em, entity);
     };
+
     return {
       persisted: [...uow.getPersistStack()].filter(isAdded),
       removed: [...uow.getRemoveStack()].filter((entity) => !this.#ownRemovals.has(entity)),

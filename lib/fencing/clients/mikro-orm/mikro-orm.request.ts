@@ -67,12 +67,14 @@ export function findRequest(em: RequestManager): FoundRequest {
   const request = injected.getContext(false);
   // An event handler can inherit the manager of its publisher's transaction.
   if (request.getTransactionContext()) return { request, connect: () => [] };
+
   const connect = (tx: RequestManager): Cleanup[] => {
     const ignoresTransaction = injected !== em && injected.getContext(false) !== tx;
     const cleanups: Cleanup[] = ignoresTransaction ? [warnOnUse(injected, tx)] : [];
     cleanups.push(mergeAfterCommit(tx, request, em));
     return cleanups;
   };
+
   return { request, connect };
 }
 
@@ -82,6 +84,7 @@ const deletions = new WeakMap<object, { readonly unconfirmed: Entity[]; readonly
 /** MikroORM does not report whether a savepoint has rolled back, so this sends one query for each deleted entity. */
 export async function confirmDeletions(tx: RequestManager): Promise<void> {
   const { unconfirmed = [], deleted } = deletions.get(tx) ?? {};
+
   for (const entity of unconfirmed.splice(0)) {
     const state = getState(entity);
     const count = await tx.count(state.__meta.class, entity, {
@@ -99,6 +102,7 @@ function mergeAfterCommit(tx: RequestManager, request: RequestManager, em: Reque
   const deleted: Identity[] = [];
   const unconfirmed: Entity[] = [];
   deletions.set(tx, { unconfirmed, deleted });
+
   const afterFlush = ({ uow, em: flushed }: FlushEvent): void => {
     for (const { type, entity } of uow.getChangeSets()) {
       if (!type.startsWith('delete')) continue;
@@ -106,9 +110,11 @@ function mergeAfterCommit(tx: RequestManager, request: RequestManager, em: Reque
       else if (findManaged(request, entity)) unconfirmed.push(entity);
     }
   };
+
   // The transaction has its own copy of the event manager.
   tx.getEventManager().registerSubscriber({ afterFlush });
   const getCurrent = followTransactions(request, em);
+
   return (hasCommitted) => {
     try {
       if (hasCommitted) mergeEntities(tx, request, { deleted, addsEntities, getCurrent });
@@ -132,6 +138,7 @@ function warnOnUse(injected: RequestManager, tx: object): () => void {
           'fenced nor rolled back. Run the queries on currentTransaction(em), or set `useContext: true`.',
       );
     }
+
     return getContext(...args);
   });
 }

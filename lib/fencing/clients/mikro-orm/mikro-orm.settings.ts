@@ -20,6 +20,7 @@ export function watchFilters(em: RequestManager): void {
   const prototype = Object.getPrototypeOf(em) as object;
   if (prototype === Object.prototype || watchedPrototypes.has(prototype)) return;
   watchedPrototypes.add(prototype);
+
   for (const name of ['addFilter', 'setFilterParams']) {
     intercept(prototype, name, (args, proceed, self) => {
       const manager = (self as RequestManager).getContext(false);
@@ -28,6 +29,7 @@ export function watchFilters(em: RequestManager): void {
       return proceed(...args);
     });
   }
+
   intercept(prototype, 'fork', (args, fork, self) => {
     const forked = fork(...args) as object;
     const { disableContextResolution } = Object(args[0]) as { disableContextResolution?: boolean };

@@ -21,6 +21,7 @@ export function createAbortCheck(): <T>(session: ClientSession, work: () => Prom
     if (abortedRuns >= MAX_ABORTED_RUNS) throw createAbortedError();
     abortedSessions.delete(session);
     const undo = interceptManualControl(session);
+
     try {
       const result = await work().finally(undo);
       assertNoFailedCommit(session);
@@ -49,6 +50,7 @@ function interceptManualControl(session: ClientSession): () => void {
     // Outside a transaction, the callback's later writes would commit.
     session.startTransaction();
   };
+
   const interceptors: Record<string, Interceptor> = {
     abortTransaction: (args, abort) => trackEnding(session, abortAndRestart(args, abort)),
     commitTransaction: (args, commit) =>
@@ -58,12 +60,15 @@ function interceptManualControl(session: ClientSession): () => void {
       return start(...args);
     },
     endSession: (args, end) => {
-      if (!isLateTask(session) && session.inTransaction() && !abortedSessions.has(session))
+      if (!isLateTask(session) && session.inTransaction() && !abortedSessions.has(session)) {
         interruptedSessions.add(session);
+      }
+
       return end(...args);
     },
   };
   const undos = Object.entries(interceptors).map(([name, interceptor]) => intercept(session, name, interceptor));
+
   return () => {
     for (const undo of undos) undo();
   };

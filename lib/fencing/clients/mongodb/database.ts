@@ -43,6 +43,7 @@ export async function getDb(source: MongodbDatabase | MongooseConnection): Promi
     if (typeof (Object(source) as Partial<MongodbDatabase>).databaseName === 'string') return source as Db;
     throw new LockUsageError('Expected a MongoDB database. Pass `client.db()` or a Mongoose connection.');
   }
+
   if (!source.db) await source.asPromise();
   if (source.db) return source.db as Db;
   throw new LockBackendError('The Mongoose connection is not open. Open it before you use it for locks or fencing.', {

@@ -47,6 +47,7 @@ const createdCollections = new WeakMap<MongoClient, Set<string>>();
 export async function createFenceCollection(db: Db, { namespace, collectionName }: FenceCollection): Promise<void> {
   const created = createdCollections.get(db.client) ?? new Set();
   if (created.has(namespace)) return;
+
   try {
     await db.createCollection(collectionName);
   } catch (error) {
@@ -55,6 +56,7 @@ export async function createFenceCollection(db: Db, { namespace, collectionName 
     // After a refusal by the server, such as a step-down, the fencing check either works or reports the problem.
     if (code !== NAMESPACE_EXISTS) return;
   }
+
   createdCollections.set(db.client, created.add(namespace));
 }
 
@@ -80,12 +82,14 @@ export async function raiseFences(
     // This read sees the same snapshot as the update, so it explains why the update matched nothing.
     const stored = await collection.findOne({ _id }, { session });
     if (stored?.backend === backend) throw rejectStaleToken({ storeKey: _id, backend, token });
+
     if (stored) {
       const message =
         `This key is fenced by tokens from a different kind of backend than '${backend}'. ` +
         'If you moved the key to another backend, call resetFence().';
       throw new LockUsageError(message, { key: _id, backend });
     }
+
     await collection.insertOne({ _id, backend, token, raised: 1 }, { session });
   }
 }

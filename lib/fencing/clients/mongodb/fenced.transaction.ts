@@ -60,6 +60,7 @@ export function fencedTransaction<Database extends MongodbDatabase | MongooseCon
   options: FenceCheckOptions,
   work: (session: SessionOf<Database>) => Promise<T>,
 ): Promise<T>;
+
 export async function fencedTransaction<T>(
   database: MongodbDatabase | MongooseConnection,
   held: Lease | LeaseSet | Claim,
@@ -85,18 +86,21 @@ export async function fencedTransaction<T>(
     const { unit } = Object.assign(attempt, { unit: new UnitOfWork(lease), session });
     const runCallback = startRun(session, unit);
     lease.assertHeld();
+
     try {
       await createFenceCollection(db, collection);
       await raiseFences(collection, fences, session);
     } catch (error) {
       throw await conflicts.handle(error);
     }
+
     conflicts.reset();
     const result = await runInScope(() => runWork(session, () => runCallback(() => unit.run(() => work(session)))));
     lease.assertHeld();
     committing.add(session);
     return result;
   };
+
   try {
     return await runTransaction(database, db, runAttempt);
   } finally {
@@ -109,8 +113,11 @@ function runTransaction<T>(database: MongodbDatabase | MongooseConnection, db: D
   // A transaction inherits the client's read concern, but does not support these two levels.
   const isUnsupported = ['linearizable', 'available'].includes(db.client.readConcern?.level ?? '');
   const options: TransactionOptions = { ...TRANSACTION_OPTIONS, ...(isUnsupported && { readConcern: 'snapshot' }) };
-  if (!isMongooseConnection(database))
+
+  if (!isMongooseConnection(database)) {
     return db.client.withSession((session) => session.withTransaction(work, options));
+  }
+
   const connection = database as unknown as { transaction(work: Work<T>, options: TransactionOptions): Promise<T> };
   return connection.transaction(work, options);
 }
@@ -134,16 +141,20 @@ class ConflictWait {
   async handle(error: unknown): Promise<unknown> {
     if (isLockError(error)) return error;
     const context = { key: this.fence?.storeKey, backend: this.fence?.backend, cause: error };
+
     if (!isTransientTransactionError(error)) {
       const message =
         'The fencing check could not run. Check that MongoDB is reachable, and that the user may find, insert and update documents in the fence collection.';
       return explainMissingTransactions(error) ?? new LockBackendError(message, { ...context, outcome: 'not-applied' });
     }
+
     this.#deadline ??= performance.now() + this.waitMs;
+
     if (performance.now() < this.#deadline) {
       await sleep(jittered(exponentialDelay(this.#retries++, 1, MAX_RETRY_DELAY_MS)), { keepAlive: true });
       return error;
     }
+
     return new LockBackendError(
       `The fencing check kept failing for ${String(Math.round(this.waitMs))} ms (the lease length). Either MongoDB has no primary, or another fenced transaction on this key is still open. ` +
         'MongoDB aborts the transaction of a paused process after `transactionLifetimeLimitSeconds`. Try again later, and do not nest fenced transactions on one key.',

@@ -52,6 +52,7 @@ export function fencedUpdate(
   update: object,
   options?: FencedUpdateOptions,
 ): Promise<number>;
+
 export async function fencedUpdate(
   target: Collection | MongooseModel,
   lease: FencingToken,
@@ -77,21 +78,25 @@ export async function fencedUpdate(
     { ...changes, $set: { ...toFields(changes['$set']), [field]: token } },
     session,
   );
+
   if (!acknowledged) {
     const message =
       'fencedUpdate() cannot tell whether the write passed the fencing check, because the write concern is `w: 0`. Use an acknowledged write concern.';
     throw new LockUsageError(message, context);
   }
+
   // With `promoteValues: false`, the count is an object.
   if (matchedCount > 0) return 1;
 
   const stored = await readField(target, filter, field, session);
   if (stored === undefined || stored === null) return 0;
   const storedToken = toBigInt(stored);
+
   if (storedToken === undefined) {
     const message = `The field \`${field}\` of the document does not contain a fencing token. Set the \`field\` option to an unused field.`;
     throw new LockUsageError(message, context);
   }
+
   // A document with a lower token started to match the filter after the update.
   if (storedToken <= fence.token) return 0;
   throw rejectStaleToken(fence);
@@ -106,15 +111,22 @@ function validateArguments(
 ): string {
   assertKnownOptions(options, ['field', 'session']);
   const { field = defaultField } = options;
-  if (typeof field !== 'string' || !/^(?!_id$|__proto__$)[a-z_]\w*$/i.test(field))
+
+  if (typeof field !== 'string' || !/^(?!_id$|__proto__$)[a-z_]\w*$/i.test(field)) {
     throw new LockOptionsError('field', 'must be the name of a top-level field other than `_id`, such as `lockToken`.');
+  }
+
   // Spreading any other filter, such as an ObjectId or `undefined`, could match an arbitrary document.
-  if (!isPlainObject(filter))
+  if (!isPlainObject(filter)) {
     throw new LockUsageError('The filter of fencedUpdate() must be a plain object, such as `{ _id: id }`.');
-  if (!isPlainObject(update))
+  }
+
+  if (!isPlainObject(update)) {
     throw new LockUsageError(
       'The update of fencedUpdate() must be a plain object, such as `{ $set: { remaining: 3 } }`. Pipelines are not supported.',
     );
+  }
+
   return field;
 }
 

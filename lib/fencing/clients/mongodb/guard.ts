@@ -31,12 +31,15 @@ export async function guard(
   assertKnownOptions(options, ['collection', 'tick']);
   const db = await getDb(database);
   const collection = getFenceCollection(db, options);
+
   if ((Object(session) as Partial<MongodbSession>).inTransaction?.() !== true) {
     throw new LockUsageError(
       'guard() needs a session with an open transaction, because the check protects only that transaction. Call it inside withTransaction(), or use fencedUpdate().',
     );
   }
+
   const fences = toFencingTokens(fence, options.tick);
+
   try {
     await createFenceCollection(db, collection);
     await raiseFences(collection, fences, session as ClientSession);

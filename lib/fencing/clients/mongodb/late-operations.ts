@@ -33,8 +33,10 @@ export function startRun(session: ClientSession, unit?: UnitOfWork): <T>(work: (
   if (!latestRuns.has(session)) refuseLateUse(session);
   const run: Run = { session, unit, endings: new Set(), hasEnded: false, hasCommitted: false };
   latestRuns.set(session, run);
+
   return async (work) => {
     const enclosing = (runs.getStore() ?? []).filter(({ hasEnded }) => !hasEnded);
+
     try {
       return await runs.run([...enclosing, run], work);
     } finally {
@@ -49,6 +51,7 @@ export async function trackEnding<T>(session: ClientSession, ending: Promise<T>)
   // The listener of an AbortSignal, for example, does not share the async context of the run.
   const run = findRun(session) ?? latestRuns.get(session);
   run?.endings.add(ending);
+
   try {
     return await ending;
   } finally {
@@ -74,6 +77,7 @@ function refuseLateUse(session: ClientSession): void {
   const refuse = (): never => {
     throw createLateQueryError();
   };
+
   const reject = (): Promise<never> => Promise.reject(createLateQueryError());
   const lateMethods = {
     startTransaction: refuse,
@@ -86,6 +90,7 @@ function refuseLateUse(session: ClientSession): void {
   const consequence = 'an operation that is not awaited can write outside the transaction';
   checkInternals('mongodb', session, [...Object.keys(lateMethods), 'hasEnded'], consequence);
   if (!checkInternals('mongodb', Object.getPrototypeOf(session), ['serverSession'], consequence)) return;
+
   for (const [name, whenLate] of Object.entries(lateMethods)) {
     addInterceptor(session, name, (args, proceed) => {
       if (isLateTask(session)) return whenLate();
@@ -94,6 +99,7 @@ function refuseLateUse(session: ClientSession): void {
       return name === 'commitTransaction' ? trackEnding(session, commit(session, send)) : send();
     });
   }
+
   // Once a session has ended, Mongoose saves its documents without it. That must not follow a rollback.
   let { hasEnded } = session;
   Object.defineProperty(session, 'hasEnded', {
@@ -119,12 +125,14 @@ function start(session: ClientSession, send: () => unknown): unknown {
 
 async function commit(session: ClientSession, send: () => unknown): Promise<unknown> {
   const run = latestRuns.get(session);
+
   if (run?.hasEnded === false) {
     const message =
       'commitTransaction() has committed a fenced transaction early, so its writes are neither atomic nor fenced. Remove the call.';
     refuseIfStrict(run.unit, 'fencing-early-commit', message);
     warnAtCallSite('fencing-early-commit', message);
   }
+
   const result = await send();
   if (run) run.hasCommitted = true;
   return result;

@@ -34,12 +34,16 @@ export function toSchemaToken({ modelName, schema }: MongooseModel, field: strin
       `fencedUpdate() stores the fencing token in the field \`${field}\` of the model ${modelName}, ${problem}`,
     );
   const path = schema.path(field) as SchemaPath | undefined;
+
   if (path?.instance !== 'Number' && path?.instance !== 'BigInt') {
     const found = path ? `which has the type ${path.instance}` : 'which the schema does not declare';
     throw createError(`${found}. Declare it as a Number or a BigInt, or set the \`field\` option.`);
   }
-  if (Boolean(path.options.immutable) || path.setters.length > 0)
+
+  if (Boolean(path.options.immutable) || path.setters.length > 0) {
     throw createError('which is immutable or has a setter. Remove `immutable` and `set` from the field.');
+  }
+
   if (path.instance === 'BigInt') return token;
   if (token <= Number.MAX_SAFE_INTEGER) return Number(token);
   throw createError(`but the token ${String(token)} is too large for a Number. Declare the field as a BigInt.`);

@@ -18,19 +18,23 @@ export function createTransactionScope({ client }: Db, namespace: string, fences
   const toId = ({ storeKey }: FencingToken): string => `${server} ${namespace} ${storeKey}`;
   const enclosing = (scopes.getStore() ?? []).filter((ids) => ids.size > 0);
   const locked = fences.find((fence) => enclosing.some((ids) => ids.has(toId(fence))));
+
   if (locked) {
     const message =
       'A fenced transaction on this key is already open, and the inner one would wait for it. Pass the outer `session` to the inner code instead.';
     throw new LockUsageError(message, { key: locked.storeKey, backend: locked.backend });
   }
+
   if (enclosing.length > 0) {
     warnAtCallSite(
       'fencing-nested-mongodb-transaction',
       'A MongoDB fenced transaction was started inside another one. It commits on its own, even if the outer one rolls back or is retried. Lock all keys in one call, and use one transaction.',
     );
   }
+
   return async <T>(work: () => Promise<T>): Promise<T> => {
     const ids = new Set(fences.map(toId));
+
     try {
       return await scopes.run([...enclosing, ids], work);
     } catch (error) {

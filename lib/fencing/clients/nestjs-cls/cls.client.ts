@@ -39,12 +39,14 @@ export function clsTransactions<Tx>(
   const isInTransaction = (except?: unknown): boolean =>
     (txHost.isTransactionActive() === true && txHost.tx !== except) || base.isInTransaction?.(except) === true;
   const hooks = getHooks(base);
+
   // Makes `txHost.tx` return the same object as `currentTransaction()`.
   const watch: ClientAdapter['watch'] = async (tx, monitor) => {
     const watched = (await hooks.watch?.(tx, monitor)) ?? {};
     if (watched.view) transactionViews.set(tx, watched.view);
     return watched;
   };
+
   return withHooks(
     { ...base, transaction, isInTransaction },
     { ...hooks, watch, usesHost: true, pool: undefined, canBypass: undefined },
@@ -56,11 +58,13 @@ function detectClient(client: unknown): AnyTransactionClient {
   if (hasMethods(client, '$queryRawUnsafe')) return prismaTransactions(client as never);
   if (hasMethods(client, 'raw', 'transaction')) return knexTransactions(client as never);
   if (hasMethods(client, '$with', 'transaction')) return drizzleTransactions(client as never);
+
   // If the method fails inside a nested transaction, TypeORM ends only that one, and the pool gets an open transaction.
   if (hasMethods(client, 'getRepository')) {
     const advice = "Use TypeORM's own currentTransaction(), or call guard() in a @Transactional() method.";
     throw new LockOptionsError('transactions', `does not support the TypeORM adapter of a TransactionHost. ${advice}`);
   }
+
   throw new LockOptionsError(
     'transactions',
     'does not recognise the adapter of this TransactionHost. Pass its client too, as in clsTransactions(txHost, mongooseTransactions(connection)).',

@@ -66,13 +66,16 @@ export function separateTransactions(txHost: object): void {
   addInterceptor(host, 'withTransaction', (args, withTransaction) => {
     const outer = getActive();
     const savepointOf = args[0] === 'NESTED' && isVisible(outer) ? outer : undefined;
+
     const apply = (work: Work): unknown => {
       assertNotInFailedBatch(UnitOfWork.current());
       const tx = getActive();
       return tx === undefined || tx === outer ? work() : recordOrigin(tx, savepointOf, work);
     };
+
     return withTransaction(...args.map((arg) => (typeof arg === 'function' ? new Proxy(arg as Work, { apply }) : arg)));
   });
+
   /** Outside a transaction, `tx` is the application's client. `withoutTransaction()` calls its callback synchronously. */
   const getClient = (): unknown => {
     let client: unknown;
@@ -82,6 +85,7 @@ export function separateTransactions(txHost: object): void {
     });
     return client;
   };
+
   Object.defineProperty(host, 'tx', {
     configurable: true,
     get(): unknown {
@@ -100,13 +104,16 @@ function isUsable(tx: object): boolean {
 
 function recordOrigin(tx: object, savepointOf: object | undefined, work: Work): unknown {
   const shared = savepointOf && origins.get(savepointOf);
+
   if (shared) {
     origins.set(tx, shared);
     return work();
   }
+
   return runAsCaller(async (caller) => {
     const origin: Origin = { leases: getLeaseScope(), caller, state: 'open', users: new WeakSet() };
     origins.set(tx, origin);
+
     try {
       const result = await work();
       origin.state = 'succeeded';
@@ -129,8 +136,10 @@ function isVisible(tx: object | undefined): boolean {
 
 /** Whether the current async context has acquired a lock since it last used the transaction. */
 function holdsOwnLock({ leases, users }: Origin): boolean {
-  for (let held = getLeaseScope(); held && held !== leases && !users.has(held); held = held.outer)
+  for (let held = getLeaseScope(); held && held !== leases && !users.has(held); held = held.outer) {
     if (!held.isReentrant) return true;
+  }
+
   return false;
 }
 

@@ -58,6 +58,7 @@ export function createConnectionView(connection: object, monitor: StatementMonit
       if (run) return reply(args, run);
       return name === 'prepare' && target === connection ? prepare(method, args) : method(...args);
     };
+
     return createView(target, (name, method) => {
       if (SEND.has(name) || CONTROL.has(name)) return (...args) => send(name, method, args);
       if (RELEASE.has(name)) return (...args) => release(method, args);
@@ -65,6 +66,7 @@ export function createConnectionView(connection: object, monitor: StatementMonit
       return name === 'promise' ? () => view : undefined;
     });
   };
+
   // mysql2 caches the statement, so `execute` reuses it.
   const prepare = async (method: Method, args: unknown[]): Promise<unknown> => {
     const [sql] = args;
@@ -86,14 +88,17 @@ export function createConnectionView(connection: object, monitor: StatementMonit
 
 function createLateRunner(monitor: StatementMonitor, { getConnection }: ViewOptions) {
   const inTurn = createQueue();
+
   return async (name: Name, args: unknown[]): Promise<unknown> => {
     // A cursor or a prepared statement would need the connection for as long as it is used.
     if (
       (name !== 'query' && name !== 'execute') ||
       hasMethods(args[0], 'submit') ||
       needsSession(getSql(args[0]), monitor.engine)
-    )
+    ) {
       throw createLateQueryError();
+    }
+
     const callSite = new CallSite();
     return await inTurn(async () => {
       if (!(await monitor.outcome)) throw createLateQueryError();
@@ -113,6 +118,7 @@ function createQueue() {
     const turn = previous;
     let finish!: () => void;
     const ended = (previous = new Promise<void>((resolve) => (finish = resolve)));
+
     try {
       // An idle connection of pg reads the values during the call.
       if (turn) await turn;
@@ -137,10 +143,12 @@ export function sendInTurn(monitor: StatementMonitor): void {
 /** Reports the outcome of `run` to a cursor, to a callback, or as a promise. */
 export function replyAsPg(args: unknown[], run: Run): unknown {
   const [query, ...rest] = args;
+
   if (hasMethods(query, 'submit', 'handleError')) {
     run(args).catch((error: unknown) => (query as Methods<'handleError', void>).handleError(error));
     return query;
   }
+
   const { callback: own, ...config } = (typeof query === 'object' ? { ...query } : {}) as { callback?: unknown };
   const callback = [...rest, own].find((value) => typeof value === 'function') as Method | undefined;
   if (!callback) return run(args);

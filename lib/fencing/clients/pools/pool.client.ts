@@ -49,6 +49,7 @@ async function runOnConnection(
 ): Promise<void> {
   const connection = await driver.connect();
   const destroy = (): void => driver.destroy(connection);
+
   const release = async (): Promise<void> => {
     if (discarded.has(views.get(connection) ?? connection)) destroy();
     else if (reset === undefined) connection.release();
@@ -60,6 +61,7 @@ async function runOnConnection(
       if (driver.limitsWaiting) await resetting;
     }
   };
+
   try {
     await work(connection);
     await connection.query('COMMIT');
@@ -67,6 +69,7 @@ async function runOnConnection(
     await connection.query('ROLLBACK').then(isReadOnlyError(error) ? destroy : release, destroy);
     throw error;
   }
+
   await release();
 }
 

@@ -82,8 +82,10 @@ export function checkSetting(unit: UnitOfWork, client: unknown): void {
 
   // The method of an extension may have called `$transaction()` on the registered client, just like the application.
   const looksLikeOwnNestedCall = enclosing.length > 0 && caller === 'no hook';
-  if (looksLikeOwnNestedCall && findJoinedInstance(client)?.hasExtensionMethods)
+
+  if (looksLikeOwnNestedCall && findJoinedInstance(client)?.hasExtensionMethods) {
     unit.warn('fencing-prisma-setting', SETTING);
+  }
 }
 
 /** Tells whether the calling code is a hook of a query in `unit`. */

@@ -32,6 +32,7 @@ export async function runTransaction(
   checkNestedCall(call, isReplacedByExtension);
 
   const [work, options] = args;
+
   const runPart = async (): Promise<unknown> => {
     if (getFields(options)['isolationLevel']) refuse(unit, NESTED_OPTIONS);
     if (typeof work !== 'function') return await runInOrder(work as Iterable<unknown>);
@@ -45,6 +46,7 @@ export async function runTransaction(
     const tx: PrismaInternals = addOwnMembers(prismaTx, { $transaction });
     return await (work as Method)(tx);
   };
+
   // A timer must not keep the units of earlier calls alive.
   const enclosing = nestedCalls.getStore()?.filter((outer) => !outer.unit.isSettled) ?? [];
   const runInCall = (): Promise<unknown> => nestedCalls.run([...enclosing, call], runPart);
@@ -58,6 +60,7 @@ export async function runTransaction(
  */
 function captureContext(call: ClientCall): (task: Method) => unknown {
   const runInCapturedContext = bindSlots((task: Method) => task());
+
   return (task) => {
     const isInsideCall = call.unit.isOwner && nestedCalls.getStore()?.includes(call) === true;
     return isInsideCall ? task() : runInCapturedContext(task);

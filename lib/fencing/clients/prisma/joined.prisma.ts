@@ -94,12 +94,14 @@ function createJoinedView(client: PrismaInternals, getters: PropertyDescriptorMa
     const isReplacedByExtension = client.$transaction !== getRoot(client).$transaction;
     return runTransaction(view, args, begin, isReplacedByExtension);
   };
+
   const $extends: Method = (extension) => {
     findJoinedInstance(client)?.noteExtension(extension);
     const extended = client.$extends.call(view, extension) as PrismaInternals;
     // A function receives the view and extends it, so its result is a view already.
     return typeof extension === 'function' ? extended : createJoinedView(extended, getters);
   };
+
   const view: PrismaInternals = overlay(client, Object.defineProperties({ $transaction, $extends }, getters));
   return view;
 }

@@ -30,14 +30,17 @@ export function buildQuery(root: object, [start, ...rest]: [StartQuery, ...unkno
     if (supplied) return start(supplied);
     const awaitedIn = findOwnScope(root);
     const isSameScope = awaitedIn === builtIn;
+
     if (joinedWhenBuilt) {
       // The query's hooks belong to the part that waits for it, such as a nested `$transaction([...])`.
       const isAwaitedByPart = isSameScope && isInOwnPart(builtIn);
       return isAwaitedByPart ? start(joinedWhenBuilt) : startWhereBuilt(joinedWhenBuilt);
     }
+
     const joinedWhenAwaited = isSameScope ? undefined : tryToJoin(awaitedIn);
     return joinedWhenAwaited ? start(joinedWhenAwaited) : startWhereBuilt(undefined);
   };
+
   return createPromise(startWhenAwaited, ...rest);
 }
 

@@ -28,6 +28,7 @@ export function sendRequest(args: [Request, ...unknown[]], send: Method, client:
   const sql = readSql(request);
   const joined = request.transaction?.joined;
   const scope = joined ?? findOwnScope(client);
+
   if (!scope) {
     // The query is unrelated.
     checkSecondInstance(client, request, sql);
@@ -40,6 +41,7 @@ export function sendRequest(args: [Request, ...unknown[]], send: Method, client:
   const isFenced = joined !== undefined || tracker !== undefined;
   const isRegisteredClient = hasRegisteredExtensions(client, scope);
   const kind = classifyQuery(scope, request, tracker);
+
   // An explicit query needs neither branch, because its `tx` checks it.
   if (kind === 'joined') {
     checkJoinedQuery(unit, request, sql, tracker);
@@ -52,6 +54,7 @@ export function sendRequest(args: [Request, ...unknown[]], send: Method, client:
     if (isFenced && changesSetting(sql)) checkSetting(unit, client);
     return sendWithHooks({ unit, isRegisteredClient }, () => send(...args));
   };
+
   return joined?.enter ? joined.enter(checkAndSend) : checkAndSend();
 }
 

@@ -19,6 +19,7 @@ export class NestedTransactions {
     const stopped = new Promise<never>((_, reject) => (stop = reject));
     stopped.catch(() => undefined); // It may reject before the nested callback has started.
     const nested = new NestedTransactions(this.refuse);
+
     const callback = async (tx: object): Promise<unknown> => {
       try {
         return await Promise.race([work(tx, nested), stopped]);
@@ -26,6 +27,7 @@ export class NestedTransactions {
         await nested.stop();
       }
     };
+
     const transaction = Promise.resolve(begin(callback));
     this.#running.set(transaction, stop);
     return await transaction.finally(() => this.#running?.delete(transaction));

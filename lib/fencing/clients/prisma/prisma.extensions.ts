@@ -33,8 +33,11 @@ export function watchExtensions({ _originalClient: root, _extensions: extensions
     if (!isHandlingQuery.getStore()) return begin(...args);
     return (async () => {
       const scope = clientScopes.find(({ client }) => getRoot(client) === root);
-      if (scope?.unit?.sharesCaller && scope.unit.state !== 'committed')
+
+      if (scope?.unit?.sharesCaller && scope.unit.state !== 'committed') {
         refuseIfStrict(scope.unit, 'fencing-prisma-extension', OWN_TRANSACTION);
+      }
+
       if (!hasWarned) warn('fencing-prisma-extension', OWN_TRANSACTION);
       hasWarned = true;
       return await begin(...args);

@@ -67,6 +67,7 @@ export function getTransaction(client: unknown): PrismaTransaction | undefined {
     found = transaction;
     return transaction ?? {}; // Prisma needs an object as the result.
   };
+
   const query = (client as Partial<PrismaInternals> | undefined)?._createPrismaPromise?.(noteTransaction);
   void query?.then(); // Starts the query synchronously.
   return found;

@@ -20,6 +20,7 @@ export async function sendUntilRun(send: () => unknown): Promise<unknown> {
     const wasSkipped = result === undefined;
     if (!wasSkipped) return result;
   }
+
   throw new LockUsageError(
     'Prisma keeps skipping a statement, because queries that were not awaited keep failing. Await every query.',
   );

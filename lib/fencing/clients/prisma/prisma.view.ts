@@ -29,13 +29,16 @@ export function refuseControl(tx: unknown, sql: string): Error | undefined {
 /** Prisma does not expose its connection. Only raw SQL and nested transactions can end the transaction. */
 export function watchPrisma(tx: object, monitor: StatementMonitor): WatchedTransaction {
   const isMock = !INTERNALS.some((path) => Reflect.get(tx, path.replace(/\..*/, '')));
-  if (!isMock)
+
+  if (!isMock) {
     checkInternals(
       'Prisma',
       tx,
       INTERNALS,
       'a query can be skipped or leave the transaction, and a closed connection can stay in use',
     );
+  }
+
   watchExtensions(tx);
   const finish = watchRequests(tx, monitor);
   const nested = new NestedTransactions(() => monitor.refuse());
@@ -54,6 +57,7 @@ function createPrismaView(tx: object, monitor: StatementMonitor, nested: NestedT
       const canEndTransaction = name === '$transaction' || PRISMA_RAW_METHODS.has(name);
       if (typeof member !== 'function' || !canEndTransaction) return member;
       const method: Method = (...args) => Reflect.apply(member, tx, args);
+
       return (first: unknown, ...rest: unknown[]): unknown => {
         if (typeof first === 'function') return nest(method, first as Method, rest);
         // Prisma would run an array of queries in a separate transaction, on another connection.

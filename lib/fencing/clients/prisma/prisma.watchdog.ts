@@ -30,13 +30,16 @@ export function startPrismaWatchdog(
     // Once the server has closed the connections, only this timer keeps a script from exiting in the middle of its call.
     cancel = startWatchdog(intervalMs, () => void check(), true);
   };
+
   const check = async (): Promise<void> => {
     const hasClosed = await isClosed();
     if (!cancel) return;
     if (hasClosed) await Promise.allSettled([rollBack(tx)]);
     else schedule();
   };
+
   schedule();
+
   return () => {
     cancel?.();
     cancel = undefined;

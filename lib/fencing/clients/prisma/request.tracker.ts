@@ -46,6 +46,7 @@ const trackersById = new Map<unknown, RequestTracker>();
  */
 export function startTracking(transactionId: unknown, monitor: StatementMonitor): () => void {
   if (transactionId !== undefined) trackersById.set(transactionId, new RequestTracker(monitor));
+
   return () => {
     trackersById.delete(transactionId);
   };

@@ -42,6 +42,7 @@ export function guardAgainstDeadlock(connection: object): () => Promise<unknown>
       getErrno(error) === LOCK_WAIT_TIMEOUT ? !(await isInTransaction(send)) : endsMysqlTransaction(error);
     if (hasEnded) deadlock ??= error;
   };
+
   const streamInTurn = (args: unknown[], send: Method): unknown => {
     // The caller needs the stream of rows immediately.
     const unsent = createStream(connection, args);
@@ -60,6 +61,7 @@ export function guardAgainstDeadlock(connection: object): () => Promise<unknown>
       .then(() => record(failure, send));
     return stream;
   };
+
   const remove = intercept(connection, 'query', (args, send) => {
     const callback = args.at(-1) as Method;
     if (typeof callback !== 'function') return streamInTurn(args, send);
@@ -77,6 +79,7 @@ export function guardAgainstDeadlock(connection: object): () => Promise<unknown>
       });
     return undefined;
   });
+
   return () => {
     remove();
     return Promise.allSettled([previous]);
@@ -95,10 +98,12 @@ function waitForEnd(stream: NodeJS.EventEmitter, connection: object): Promise<vo
   const source = connection instanceof EventEmitter ? connection : undefined;
   return new Promise((resolve) => {
     const fail = (error: unknown): unknown => stream.emit('error', error);
+
     const finish = (): void => {
       source?.off('error', fail).off('end', resolve);
       resolve();
     };
+
     source?.on('error', fail).on('end', resolve);
     stream.once('error', finish).once('end', finish);
   });

@@ -39,6 +39,7 @@ export async function createEngineAdapter(
   connect: Connect = (runner) => runner.connect(),
 ): Promise<EngineAdapter> {
   const { type } = dataSource.options;
+
   if (type === 'better-sqlite3') {
     const queue = getSqliteTransactionQueue(dataSource);
     return {
@@ -49,18 +50,22 @@ export async function createEngineAdapter(
       commit: (send, mayWait) => queue.commit(send, mayWait),
     };
   }
+
   const pooled = {
     run: <T>(_mayWait: () => boolean, work: (source: DataSource) => Promise<T>) => work(dataSource),
     acquireWriteLock: () => Promise.resolve(),
     commit: (send: Send) => send(),
   };
+
   if (type === 'postgres') {
     const canShareBegin = (connection: object) => isDirectPostgres(dataSource, connection);
     return { engine: 'postgres', schema: dataSource.options.schema, canShareBegin, ...pooled };
   }
+
   if (type === 'mysql' || type === 'mariadb') {
     return { ...(await detectMysqlVariant(dataSource, connect)), schema: undefined, ...pooled };
   }
+
   const supported = 'postgres, mysql, mariadb and better-sqlite3';
   throw new LockUsageError(
     `fencedTransaction() and plainTransaction() do not support the DataSource type '${type}'. The supported types are ${supported}.`,
@@ -80,6 +85,7 @@ async function detectMysqlVariant(dataSource: DataSource, connect: Connect): Pro
   if (cached !== undefined) return cached;
   const runner = createUnusedRunner(dataSource);
   await connect(runner);
+
   try {
     const [row] = (await runner.query('SELECT VERSION() AS version, CONNECTION_ID() AS id')) as {
       version: string;

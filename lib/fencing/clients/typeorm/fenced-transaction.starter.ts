@@ -24,11 +24,13 @@ export async function beginFencedTransaction(
   const { engine, canShareBegin: sendsOpening } = adapter;
   const mayWait = (): boolean => hasTimeLeft(lease);
   const connect = (runner: QueryRunner) => connectFromPool(runner, mayWait, getErrorContext(lease));
+
   for (let attempt = 1; ; attempt++) {
     const fences = listFences(lease, options.tick);
     const { raise, restore } = createFencingCheck(adapter, options, getTimeoutMs(lease));
     const check = (runner: QueryRunner, opening: readonly string[] = []) => raise(runner, fences, opening);
     const lockAndCheck = (runner: QueryRunner) => adapter.acquireWriteLock(mayWait).then(() => check(runner));
+
     try {
       return await beginTransaction(
         source,
@@ -41,6 +43,7 @@ export async function beginFencedTransaction(
       // On SQLite, the attempt has already waited for the write lock, and no conflict is possible once that lock is held.
       if (engine === 'sqlite' || diagnoseFenceError(engine, error).kind !== 'conflict' || !mayWait()) throw error;
     }
+
     await backOff(attempt);
   }
 }

@@ -80,6 +80,7 @@ export async function fencedUpdate<E extends ObjectLiteral>(
 async function readFromPrimary<T>(manager: EntityManager, read: (runner: QueryRunner) => Promise<T>): Promise<T> {
   if (manager.queryRunner) return await read(manager.queryRunner);
   const runner = getDataSource(manager).createQueryRunner('master');
+
   try {
     return await read(runner);
   } finally {

@@ -44,6 +44,7 @@ export function createFencingCheck(
 ): FencingCheck {
   if (engine === 'sqlite') return createSqliteCheck(options.table);
   const table = quoteFenceTable({ engine, schema, table: options.table });
+
   if (engine === 'postgres') {
     return {
       raise: (runner, fences, opening) =>
@@ -53,6 +54,7 @@ export function createFencingCheck(
         }),
     };
   }
+
   // These timeouts are in whole seconds. The minimum here is 1, because 0 has a special meaning.
   const seconds = Math.max(1, Math.ceil(timeoutMs / 1000));
   if (engine === 'mariadb') return createMariadbCheck(table, seconds);

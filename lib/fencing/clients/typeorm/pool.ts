@@ -31,10 +31,13 @@ export function connectFromPool(
       stopPolling?.();
       reject(toConnectError(error, context));
     };
+
     const poll = (): void => {
       try {
-        if (performance.now() >= deadline || !mayWait())
+        if (performance.now() >= deadline || !mayWait()) {
           throw new Error('Timed out waiting for a connection from the pool.');
+        }
+
         // A pool of pg that has ended never answers its waiters.
         if (wasInitialized && !getDataSource(runner).isInitialized) throw createDestroyedError(context);
         stopPolling = startWatchdog(POLL_INTERVAL_MS, poll, true);
@@ -44,6 +47,7 @@ export function connectFromPool(
         fail(error as Error);
       }
     };
+
     connecting.then((connection) => {
       stopPolling?.();
       resolve(connection);

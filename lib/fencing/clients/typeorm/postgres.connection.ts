@@ -37,6 +37,7 @@ export function watchShutdown(driver: Driver): Shutdown {
   intercept(driver, 'disconnect', async (args, disconnect) => {
     shutdown.isRunning = true;
     for (const connection of shutdown.connections) connection.destroy();
+
     try {
       return await disconnect(...args);
     } finally {

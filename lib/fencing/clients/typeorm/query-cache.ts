@@ -28,6 +28,7 @@ export function bypassQueryCache(source: DataSource): void {
     const isFenced = QueryMonitor.of(runner)?.unit !== undefined;
     return isFenced || (unit?.sharesCaller && !unit.isSettled) ? Promise.resolve() : proceed(...args);
   };
+
   intercept(cache, 'getFromCache', skipInTransaction);
   intercept(cache, 'storeInCache', skipInTransaction);
 }

@@ -126,6 +126,7 @@ export class QueryMonitor {
     if (this.unit && !this.outcome) checkQueryInside(this.unit, isWrite(sql));
 
     this.running.start();
+
     try {
       if (isOwnCommit && this.#sendCommit && !this.outcome) return await this.#commit(this.#sendCommit, args);
       if (/^ROLLBACK$/i.test(sql)) return await this.#rollBack(args);
@@ -160,6 +161,7 @@ export class QueryMonitor {
   /** Runs a step that ends the transaction. Its queries are accepted although the callback has ended. */
   async end(step: () => Promise<void>): Promise<void> {
     const context: { runner: QueryRunner | undefined } = { runner: this.runner };
+
     try {
       await ending.run(context, step);
     } finally {
@@ -170,6 +172,7 @@ export class QueryMonitor {
 
   #followSavepoints(sql: string): void {
     const action = /^(SAVEPOINT|RELEASE|ROLLBACK) [A-Z ]*typeorm_/.exec(sql)?.[1];
+
     if (action === 'SAVEPOINT') this.#nativeSavepoints.push({ state: 'open' });
     else if (action) {
       const ended = this.#nativeSavepoints.pop();
@@ -206,10 +209,12 @@ export class QueryMonitor {
     // Until ROLLBACK has run, a subscriber could still commit the callback's writes.
     if (this.phase === 'rollback' && !this.outcome && mayCommit(sql, this.fencedOn)) throw createEndedError();
     if (this.phase !== 'callback' && this.phase !== 'before commit') return;
+
     if (controlsTransaction(sql, this.fencedOn)) {
       this.#abortedBy ??= { error: createEndedError() };
       this.assertOpen();
     }
+
     if (commitsImplicitly(sql, this.fencedOn)) {
       if (runner !== this.runner) this.joined?.stack.fail(IMPLICIT_COMMIT);
       const message =

@@ -16,9 +16,11 @@ export function saveActiveRecord(dataSource: DataSource): () => void {
     .filter((entity) => typeof entity.useDataSource === 'function')
     // `getRepository()` throws if the class is not bound.
     .map((entity) => ({ entity, source: ignoreErrors(() => getDataSource(entity.getRepository().manager)) }));
+
   return () => {
-    for (const { entity, source } of bindings)
+    for (const { entity, source } of bindings) {
       entity.useDataSource(source === dataSource ? followTransactions(source) : (source ?? null));
+    }
   };
 }
 
@@ -28,5 +30,6 @@ function followTransactions(dataSource: DataSource): DataSource {
     const manager = findOwnTransaction(dataSource);
     return (manager && !QueryMonitor.of(manager.queryRunner)?.joined ? manager : dataSource).getRepository(entity);
   };
+
   return Object.create(dataSource, { getRepository: { value: getRepository } }) as DataSource;
 }

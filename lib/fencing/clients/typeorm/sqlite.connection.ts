@@ -118,10 +118,12 @@ function interceptStatements(connection: SqliteConnection): void {
 /** After `RAISE(ROLLBACK)`, `ON CONFLICT ROLLBACK` or a full disk, each further statement would commit on its own. */
 function refuseAfterAbort(connection: SqliteConnection, statement: object): object {
   const isOpen = (): boolean => connection.handle.inTransaction;
+
   for (const name of ['run', 'all']) {
     intercept(statement, name, (args, execute) => {
       if (connection.abortedBy) throw connection.abortedBy;
       const wasOpen = isOpen();
+
       try {
         return execute(...args);
       } catch (error) {
@@ -130,6 +132,7 @@ function refuseAfterAbort(connection: SqliteConnection, statement: object): obje
       }
     });
   }
+
   return statement;
 }
 

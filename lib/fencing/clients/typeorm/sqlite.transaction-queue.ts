@@ -41,6 +41,7 @@ class SqliteTransactionQueue {
     // The next call does not wait on this call's own promise: a second consumer would cut off async stack traces.
     let finish!: () => void;
     this.#tail = new Promise<void>((resolve) => (finish = resolve));
+
     try {
       await previous;
       return await this.#runExclusive(mayWait, work);
@@ -73,6 +74,7 @@ class SqliteTransactionQueue {
     connection.canBegin = true;
     connection.abortedBy = undefined;
     const runner = connection.source.createQueryRunner();
+
     try {
       return await work(connection.source);
     } finally {
@@ -108,6 +110,7 @@ async function retryWhileBusy<T>(mayWait: () => boolean, operation: () => Promis
     } catch (error) {
       if (diagnoseSqlite(error).kind !== 'conflict' || !mayWait()) throw error;
     }
+
     await backOff(attempt);
   }
 }

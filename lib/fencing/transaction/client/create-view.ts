@@ -15,10 +15,12 @@ export function createView<T extends object>(
       if (assigned.has(name)) return assigned.get(name);
       const member: unknown = Reflect.get(target, name);
       if (typeof member !== 'function' || name === 'constructor') return member;
+
       const method: Method = (...args) => {
         const result: unknown = Reflect.apply(Reflect.get(target, name) as Method, target, args);
         return result === target ? view : result;
       };
+
       return replace(name, method) ?? method;
     },
   });

@@ -89,6 +89,7 @@ export async function runInTransaction<Tx, T>(
     await outcome;
     throw error;
   }
+
   if (outcome) return await outcome;
   throw new LockUsageError('The `transaction` method of a TransactionClient must call its callback, and wait for it.');
 }

@@ -18,10 +18,12 @@ export async function confirmCommit(
 ): Promise<boolean> {
   for (let attempt = 1, deadline = Infinity; ; attempt++) {
     const [answer] = await Promise.allSettled([fences.hasCommitted((sql) => queryOutside(adapted, sql))]);
+
     if (answer.status === 'fulfilled') {
       if (answer.value === undefined) throw createUnconfirmedError(lease, undefined);
       return answer.value;
     }
+
     deadline = Math.min(deadline, performance.now() + getTimeoutMs(lease));
     if (performance.now() >= deadline) throw createUnconfirmedError(lease, answer.reason);
     await backOff(attempt);

@@ -18,6 +18,7 @@ const dialects = new WeakMap<object, Dialect>();
  */
 export async function detectDialect<Tx>(adapted: AdaptedClient<Tx>): Promise<Dialect> {
   const { client, adapter } = adapted;
+
   try {
     const dialect = dialects.get(client.client) ?? (await queryDialect(adapted));
     dialects.set(client.client, dialect);
@@ -31,16 +32,19 @@ export async function detectDialect<Tx>(adapted: AdaptedClient<Tx>): Promise<Dia
 
 async function queryDialect<Tx>({ client, adapter }: AdaptedClient<Tx>): Promise<Dialect> {
   const progress = { isAskingForIds: false };
+
   try {
     return await runInTransaction(client, async (tx) => {
       const version = String(getFirstRow(await client.query(tx, 'SELECT version() AS version'))['version']);
       const engine = /^\d/.test(version) ? 'mysql' : 'postgres';
       if (engine === 'postgres' && !version.startsWith('PostgreSQL')) throw createUnsupportedError();
       await adapter.inspect?.(tx as object, engine);
+
       if (engine === 'mysql') {
         const mayHaveCompounds = adapter.acceptsCompounds === true && /mariadb/i.test(version);
         return createMysqlDialect(version, mayHaveCompounds && (await canUseCompounds({ client, adapter }, tx)));
       }
+
       // Fails outside a transaction.
       await client.query(tx, 'SAVEPOINT nestjs_locked');
       progress.isAskingForIds = true;

@@ -110,6 +110,7 @@ export function describeMysqlFences(table: string, fence: readonly FencingToken[
     if (isOverwritten) return undefined;
     return stored.token === written.token && stored.raised >= written.raised;
   };
+
   return {
     // A read with FOR UPDATE, which fails in the read-only transaction that follows a deadlock.
     openCheck: buildMysqlRead(table, fence),

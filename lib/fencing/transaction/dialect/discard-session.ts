@@ -11,10 +11,12 @@ import { isClosedConnection } from '../transaction.errors.js';
  */
 export async function discardSession(connection: unknown, error: ClientError): Promise<void> {
   if (isClosedConnection(error) && !error.isBackInPool) return;
+
   if (hasMethods(connection, 'destroy')) {
     await (connection as Methods<'destroy'>).destroy();
     return;
   }
+
   warn(
     'sql-session-not-restored',
     'A fenced transaction could not restore the session of its connection, which may stay read-only in the pool. Reconnect the ' +

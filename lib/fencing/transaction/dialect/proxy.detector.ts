@@ -42,5 +42,6 @@ export function isDirectPostgres(pool: object, client: object): boolean | Promis
     directPools.set(pool, isDirect);
     return isDirect;
   };
+
   return directPools.get(pool) ?? ask();
 }

@@ -20,10 +20,12 @@ export const clientAliases = new WeakMap<object, object>();
 export function currentTransaction<Client extends object>(client: Client): TransactionOf<Client> {
   const [own, registered] = [unwrap(client), clientAliases.get(client)];
   const scope = clientScopes.findOpen((candidate) => candidate.client === own || candidate.client === registered);
+
   if (scope) {
     markUsed(scope.tx);
     return scope.tx as TransactionOf<Client>;
   }
+
   const advice = adviseOnMissingTransaction(
     'Call it from a method with `transaction: true`, in the same async context, and pass the client that is registered in the ' +
       '`transactions` option of LockModule.',

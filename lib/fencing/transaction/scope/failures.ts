@@ -61,6 +61,7 @@ export class Failures {
   assertNoneAffects(ownSavepoints: Savepoints): void {
     const isOpenElsewhere = (savepoint: SavepointState): boolean =>
       savepoint.state !== 'released' && !ownSavepoints.includes(savepoint);
+
     for (const { error, savepoints } of this.#list) {
       const isHarmless = isUndone(savepoints) || savepoints.some(isOpenElsewhere);
       if (!isHarmless) throw error;

@@ -44,6 +44,7 @@ export class KeepAlive {
 
   async #query(): Promise<void> {
     this.#state = 'sending';
+
     try {
       await runWithoutUse(async () => await this.send('SELECT 1'));
       this.#repliedAt = performance.now();

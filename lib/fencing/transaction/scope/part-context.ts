@@ -91,9 +91,11 @@ function listRunning(): PartList | undefined {
   if (!findEnclosing(({ isRunning }) => !isRunning)) return enclosing;
 
   const running: Part[] = [];
+
   for (let list = enclosing; list; list = list.outer) {
     if (list.part.isRunning) running.push(list.part);
   }
+
   return running.reduceRight<PartList | undefined>(prepend, undefined);
 }
 

@@ -78,6 +78,7 @@ export class Parts {
     const hasToWait = !turns.isIdle;
     const turn = turns.enqueue(keys);
     this.pending.start();
+
     try {
       await wait(turn);
       failures.assertNoneAffects(connection.listSavepoints());
@@ -107,6 +108,7 @@ export class Parts {
     this.#assertAccepted();
     const part = this.#createPart(kind, name);
     this.pending.start();
+
     try {
       const result = await this.context.enter(part, work);
       this.#assertMaySucceed(kind, name, savepointsAtStart);
@@ -134,6 +136,7 @@ export class Parts {
       await withTimeout(this.pending.waitUntilIdle(), remainingMs, { keepAlive: true });
       remainingMs = deadline - performance.now();
     }
+
     if (!this.pending.isIdle) failures.add(this.createLateError());
     // No `await` may precede this, or another part could start after the last check.
     lifeCycle.startEnding();
@@ -176,10 +179,12 @@ export class Parts {
   /** A part must not report success if its writes are lost. Its caller would go on, and store the rest of its work. */
   #assertMaySucceed(kind: PartKind, name: string, savepointsAtStart: readonly SavepointState[]): void {
     // The method's earlier writes are undone, and its later ones would commit.
-    if (kind === 'method' && isUndone(savepointsAtStart))
+    if (kind === 'method' && isUndone(savepointsAtStart)) {
       throw new LockUsageError(
         `A nested transaction rolled back while ${name} was still running. Await that call first.`,
       );
+    }
+
     this.#assertAccepted();
     const { lifeCycle, failures } = this.transaction;
     // If the caller is a task that the callback has left running, its next queries run on the pool. This is the last

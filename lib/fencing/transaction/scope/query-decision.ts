@@ -64,6 +64,7 @@ function decideLateWrite({ failure, belongedInside, isBatch }: QueryFacts): Quer
   // Even a pending COMMIT can still fail, and each repeat of the batch would then store the write again.
   if (isBatch) return failure === 'none' ? 'report bypass' : 'report write after rollback';
   if (!belongedInside) return 'allow';
+
   switch (failure) {
     case 'none':
       // The write is correct if the pending COMMIT succeeds, and it is too late to refuse it otherwise.

@@ -56,6 +56,7 @@ export function checkQueryOutside(
   // Of the clients whose queries are checked here, only TypeORM can be set not to join.
   const joinsQueries = unit.target?.joinRepositories !== false;
   const belongedInside = joinsQueries || refusedUnits.has(unit);
+
   switch (decideQuery({ isWrite, sender, state, hasWritten, failure, belongedInside, isBatch })) {
     case 'allow':
       break;
@@ -96,10 +97,12 @@ export function reportMistake(unit: UnitOfWork, id: WarningId, problem: string):
  * @throws LockUsageError if the mistake is refused. The transaction then cannot commit.
  */
 export function refuseIfStrict(unit: UnitOfWork | undefined, id: WarningId, message: string): void {
-  if (unit?.isBatch && WARNINGS[id] === 'error')
+  if (unit?.isBatch && WARNINGS[id] === 'error') {
     throw unit.fail(
       new LockUsageError(`${message} With \`batch\`, this is always refused, because the method may run again.`),
     );
+  }
+
   unit?.context?.strict?.check(id, message, (error) => {
     refusedUnits.add(unit);
     unit.fail(error);
@@ -115,5 +118,6 @@ function holdsInnerLock({ leases }: UnitOfWork): boolean {
     // If an outer holder has sent the query, the loop never meets the scope of BEGIN, and finds that holder's older lease.
     if (own && own.settings.role !== 'cache') return !listLeases(leases).includes(own);
   }
+
   return false;
 }

@@ -84,6 +84,7 @@ export class KeyReservation {
       if (this.#isRunning) queue.endRun();
       queue.remove(this);
     }
+
     this.#isRunning = false;
   }
 }

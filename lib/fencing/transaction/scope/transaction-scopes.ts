@@ -60,6 +60,7 @@ export class TransactionScope<Client, Tx> implements TransactionOrigin {
 /** Of the ended transactions in a list, keeps only the latest on each client, which that client may still report. */
 function dropEnded<Client, Tx>(head: TransactionScope<Client, Tx>): void {
   const endedOn = new Set<Client>();
+
   for (let scope: typeof head | undefined = head; scope; scope = scope.outer) {
     if (scope.hasEnded) endedOn.add(scope.client);
     while (scope.outer?.hasEnded && endedOn.has(scope.outer.client)) scope.outer = scope.outer.outer;
@@ -100,6 +101,7 @@ export class TransactionScopes<Client, Tx> {
     const enclosing = this.listOpen();
     return runAsCaller(async (caller) => {
       const scope = new TransactionScope(client, tx, caller, outer, enclosing, unit);
+
       try {
         return await this.#storage.run(scope, unit ? () => unit.run(work) : work);
       } catch (error) {

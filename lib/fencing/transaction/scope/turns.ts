@@ -115,6 +115,7 @@ export class Turns {
       waiter.resolve();
       return true;
     }
+
     return false;
   }
 
@@ -129,12 +130,14 @@ export class Turns {
   #onStallTimer(): void {
     // The transaction may have made progress since the timer was set.
     const isStalled = this.stall.getRemainingMs() <= 0;
+
     if (isStalled) {
       const hasStarted = this.#startNext();
       // All waiting parts are behind a busy key, so another timer would not help. The next part to end restarts it.
       if (!hasStarted) return;
       this.stall.onOverlap();
     }
+
     this.#advance();
   }
 }

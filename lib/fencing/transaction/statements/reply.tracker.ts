@@ -26,15 +26,18 @@ export class ReplyTracker {
     this.#hasOnlyLoneQueries &&= isLoneQuery(sql);
     this.#unconfirmedCount++;
     const callback = args.at(-1);
+
     if (typeof callback === 'function') {
       const apply = (target: Method, self: unknown, reply: unknown[]): unknown => {
         this.inFlight.end();
         if (!reply[0]) this.#confirm(sql);
         return Reflect.apply(target, self, reply);
       };
+
       this.inFlight.start();
       return send(...args.slice(0, -1), new Proxy(callback as Method, { apply }));
     }
+
     const reply = send(...args);
     // A subclass may be a query builder that starts when it is awaited.
     if (!isPromise(reply) || reply.constructor.name !== 'Promise') return reply;

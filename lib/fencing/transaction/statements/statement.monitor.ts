@@ -82,8 +82,11 @@ export class StatementMonitor {
   watchConnection(connection: unknown, ...names: [string, ...string[]]): void {
     if (!hasMethods(connection, names[0])) return;
     this.seesStatements = true;
-    for (const name of names)
+
+    for (const name of names) {
       this.#undoAtEnd.push(intercept(connection as object, name, (args, send) => this.#send(args, send)));
+    }
+
     // A prepared statement does not run through those methods.
     const undo = intercept(connection as object, 'prepare', (args, prepare) => {
       this.#replies.markBypassed();
@@ -98,6 +101,7 @@ export class StatementMonitor {
    */
   refuseManualEnd(tx: unknown): void {
     if (!hasMethods(tx, 'commit', 'rollback')) return;
+
     for (const name of ['commit', 'rollback']) {
       const undo = intercept(tx as object, name, (args, proceed) => {
         const mustRollBack = name === 'commit' && this.hasCommitted === false;
@@ -161,11 +165,13 @@ export class StatementMonitor {
     const refusal = isCallback && this.refuseControl(sql);
     if (refusal) throw refusal;
     if (this.hasCommitted === false && mayCommit(sql, this.engine)) throw this.refuse();
+
     if (isCallback || !controlsTransaction(sql, this.engine)) {
       // A client may add a comment to the open check.
       this.endsWithCheck = this.#openCheck !== undefined && sql.includes(this.#openCheck);
       return this.#replies.send(sql, args, (...values) => this.#dispatch(values, send));
     }
+
     // A ROLLBACK that the client has queued can arrive between the open check and COMMIT.
     this.endsWithCheck &&= mayCommit(sql, this.engine);
     if (this.#phase === 'handed back') this.#end();

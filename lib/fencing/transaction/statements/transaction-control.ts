@@ -74,6 +74,7 @@ export function listStatements(sql: string, engine: SqlEngine): string[] {
     position = opening.lastIndex;
     code.push(`${QUOTED_KEYWORD.exec(sql.slice(match.index, position))?.[1] ?? ''} `);
   }
+
   const text = (code.join('') + sql.slice(position)).replaceAll(/\s+/g, ' ');
   return text.split(';').map((statement) => statement.trim().replace(STATEMENT_SETTINGS, ''));
 }
@@ -84,6 +85,7 @@ function findClosing(sql: string, start: number, opening: string, engine: SqlEng
   const closing = isEscapeString ? "'" : ({ '--': '\n', '#': '\n', '/*': '*/' }[opening] ?? opening);
   const hasEscapes = isEscapeString || (isMysql(engine) && (opening === "'" || opening === '"'));
   const nests = opening === '/*' && engine === 'postgres';
+
   for (let i = start, depth = 1; i < sql.length; i++) {
     if ((hasEscapes && sql[i] === '\\') || (isEscapeString && sql.startsWith("''", i))) i++;
     else if (opening === '--' && engine === 'postgres' && sql[i] === '\r') return i;
@@ -93,5 +95,6 @@ function findClosing(sql: string, start: number, opening: string, engine: SqlEng
       i++;
     }
   }
+
   return sql.length;
 }

@@ -11,8 +11,11 @@ export function chainDiagram({ links, isCycle }: Chain, deadlockedKeys: Readonly
     const isLast = !isCycle && index === links.length - 1;
     return linkBox(link, isLast && (endsInDeadlock ? badge('danger', 'Deadlock') : badge('warning', 'Root blocker')));
   });
-  if (isCycle)
+
+  if (isCycle) {
     items.push(h('li', {}, h('div', { class: 'link repeat' }, linkKey(links[0]?.key), note('the first key'))));
+  }
+
   const explanation = isCycle
     ? 'No holder can continue until a wait times out or a grant is revoked.'
     : `The last key blocks ${formatCount(links.length - 1, 'other key')}.`;

@@ -46,9 +46,9 @@ function patchChildren(parent: Node, wanted: readonly Node[], inUse: NodesInUse)
   let cursor = parent.firstChild;
   for (const node of nodes) {
     // A node that is in use stays where it is. The siblings that this skips are moved behind it later in the loop.
-    if (node === cursor || (inUse.some((used) => node.contains(used)) && follows(node, cursor)))
+    if (node === cursor || (inUse.some((used) => node.contains(used)) && follows(node, cursor))) {
       cursor = node.nextSibling;
-    else parent.insertBefore(node, cursor);
+    } else parent.insertBefore(node, cursor);
   }
 }
 
@@ -57,11 +57,16 @@ function patchNode(node: Node, wanted: Node, inUse: NodesInUse): void {
     if (node.nodeValue !== wanted.nodeValue) node.nodeValue = wanted.nodeValue;
     return;
   }
+
   // The user controls whether a <details> element is open.
-  for (const name of node.getAttributeNames())
+  for (const name of node.getAttributeNames()) {
     if (name !== 'open' && !wanted.hasAttribute(name)) node.removeAttribute(name);
-  for (const { name, value } of wanted.attributes)
+  }
+
+  for (const { name, value } of wanted.attributes) {
     if (node.getAttribute(name) !== value) node.setAttribute(name, value);
+  }
+
   patchChildren(node, [...wanted.childNodes], inUse);
 }
 

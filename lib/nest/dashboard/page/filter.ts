@@ -4,10 +4,12 @@ import { escapeInvisible } from './format.js';
 /** Keeps the entries that contain every word of the filter in a key, method, label, process or token. Ignores case. */
 export function applyFilter({ locks, chains, jobs }: State, filter: string): Pick<State, 'locks' | 'chains' | 'jobs'> {
   const words = escapeInvisible(filter).toLowerCase().split(' ');
+
   const matches = (texts: readonly (string | undefined)[]): boolean => {
     const text = escapeInvisible(texts.join(' ')).toLowerCase();
     return words.every((word) => text.includes(word));
   };
+
   return {
     locks: locks.filter(({ key, holders, waiters }) => matches([key, ...[...holders, ...waiters].flatMap(getTexts)])),
     chains: chains.filter(({ links }) => matches(links.flatMap(({ key, holder }) => [key, ...getTexts(holder)]))),

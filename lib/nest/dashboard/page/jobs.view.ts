@@ -41,11 +41,13 @@ export function jobTable(jobs: readonly Job[], heldKeys: ReadonlySet<string>): H
 function status(job: Job, isHeld: boolean): Child[] {
   const { error, running, nextDue } = job;
   if (error !== undefined) return [badge('danger', 'Unreadable'), note(error)];
+
   if (running) {
     const started = formatTime(running.startedAt);
     if (isHeld) return [badge('info', 'Running'), note(`since ${started}`)];
     return [badge('neutral', 'Started'), note(`at ${started}, but no holder is visible`)];
   }
+
   if (isOverdue(job)) return [badge('danger', 'Overdue')];
   if (getProblem(job)) return [badge('danger', 'Failing'), note('The cause is in the log of the process that ran it.')];
   return [badge('neutral', nextDue === undefined ? 'Not scheduled' : 'Scheduled')];

@@ -39,8 +39,10 @@ export class RevokeDialog {
     this.#dialog.addEventListener('close', () => {
       // The browser returns the focus to the Revoke button, but a refresh may have removed that button.
       const focused = document.activeElement;
-      if (focused === document.body || this.#dialog.contains(focused))
+
+      if (focused === document.body || this.#dialog.contains(focused)) {
         getElement('sections', HTMLElement).focus({ preventScroll: true });
+      }
     });
   }
 
@@ -115,8 +117,11 @@ function entry(term: string, value: Child): HTMLElement[] {
 
 function describeSpecialEffect({ role, mode, callers }: Holder): string | undefined {
   if (role === 'leader') return 'Another candidate takes over. This process then rejoins the election.';
-  if (role === 'job')
+
+  if (role === 'job') {
     return 'This run is recorded as failed and is not repeated, unless its process is dead. Later ticks run as usual.';
+  }
+
   if (role === 'once') return 'If the work throws an error, the next caller runs it again.';
   if (mode !== 'shared') return undefined;
   return `This grant is used by ${formatCount(callers, 'call')}. The other holders of the key keep their grants.`;
@@ -133,6 +138,7 @@ function describeOutcome({ outcome, freeInMs = 0 }: RevokeResponse): HTMLElement
     freeInMs > 0
       ? `It stops blocking the key within ${formatDuration(Math.ceil(freeInMs / 1_000) * 1_000)}`
       : 'It no longer blocks the key';
+
   switch (outcome) {
     case 'revoked':
       return notice('good', 'Revoked', `The holder's lease has ended. ${free}.`);

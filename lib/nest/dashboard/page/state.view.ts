@@ -40,8 +40,10 @@ function gapNotice({ gaps }: State): Child {
 
 /** Appears only if the filter is the key of a claim, or the search has failed. */
 function claimSection(claims: ClaimSearch['result'], { allowRevoke }: State): Child {
-  if (typeof claims === 'string')
+  if (typeof claims === 'string') {
     return section('claims', 'Claims', [0, 0], () => [emptyState('The search for a claim failed', claims)]);
+  }
+
   const { length } = claims;
   return length > 0 && section('claims', 'Claims', [length, length], () => [claimTable(claims, allowRevoke)]);
 }

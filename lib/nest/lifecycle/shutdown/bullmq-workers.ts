@@ -19,6 +19,7 @@ interface WorkerHost {
 /** Warns if a member that {@link closeBullWorkers} needs is missing. Call it after the workers have been created. */
 export function checkBullWorkers(discovery: DiscoveryService): void {
   const hosts = findHosts(discovery);
+
   if (hosts.some((host) => !('worker' in host))) {
     warnAboutMissingInternal(
       'WorkerHost.worker',
@@ -26,6 +27,7 @@ export function checkBullWorkers(discovery: DiscoveryService): void {
       { unsafe: true },
     );
   }
+
   if (hosts.flatMap(getWorkers).some((worker) => typeof worker.whenCurrentJobsFinished !== 'function')) {
     warnAboutMissingInternal(
       'Worker.whenCurrentJobsFinished',

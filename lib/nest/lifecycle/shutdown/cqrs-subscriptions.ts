@@ -12,11 +12,13 @@ import { discoverInstances } from '../instances.js';
  */
 export function keepCqrsSubscriptions(discovery: DiscoveryService): () => Promise<void> {
   const buses = new Map<Partial<OnModuleDestroy>, () => void>();
+
   for (const { instance } of discoverInstances(discovery)) {
     if (!isCqrsEventBus(instance)) continue;
     const undo = intercept(instance, 'onModuleDestroy', () => undefined);
     buses.set(instance, undo);
   }
+
   return async () => {
     for (const [bus, undo] of buses) {
       undo();

@@ -94,6 +94,7 @@ export class ShutdownSequence {
       if (!lockers.has(locker) || this.#closeTimers.has(locker)) return;
       budget.start();
       const close = (): Promise<void> => closeLocker(locker, budget.remainingMs);
+
       if (locker.backend.ownsConnections) {
         const timer = setTimeout(() => void close(), budget.drainMs);
         this.#closeTimers.set(locker, timer);
@@ -134,6 +135,7 @@ export class ShutdownSequence {
 /** Logs a failure instead of throwing, so that the rest of the application still shuts down. */
 async function closeLocker(locker: Locker, drainMs: number): Promise<void> {
   const logger = new Logger('nestjs-locked');
+
   const onTrouble = (event: unknown): void => {
     const { locker: id, error } = event as TroubleEvent;
     if (id !== locker.id) return;
@@ -142,7 +144,9 @@ async function closeLocker(locker: Locker, drainMs: number): Promise<void> {
       `A lock may stay held until its lease expires, because the backend failed during shutdown. If it uses a connection of the application, close that connection after LockModule. ${String(error)}`,
     );
   };
+
   if (locker.counts().held > 0) subscribe(lockChannels.trouble.name, onTrouble);
+
   try {
     await locker.close({ drain: drainMs });
   } catch (error) {

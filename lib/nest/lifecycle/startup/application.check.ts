@@ -28,6 +28,7 @@ export class ApplicationCheck implements OnModuleInit, OnApplicationBootstrap {
         'module-nestjs-version',
       );
     }
+
     if (hasRequestScopedLockers(this.discovery)) {
       logWarning(
         'LockModule is request-scoped, because forRootAsync() depends on a request-scoped provider. Each request can ' +
@@ -37,12 +38,14 @@ export class ApplicationCheck implements OnModuleInit, OnApplicationBootstrap {
         'module-request-scoped',
       );
     }
+
     if ([...this.modules.values()].some(({ distance }) => typeof distance !== 'number')) {
       warnAboutMissingInternal(
         'Module.distance',
         'Leaders and jobs can start before the modules that they use, and those modules can shut down while a lock is still held.',
       );
     }
+
     if (!('getRpcTargetRegistry' in this.modules) && hasLockedRpcHandlers(this.discovery)) {
       warnAboutMissingInternal(
         'ModulesContainer.getRpcTargetRegistry',

@@ -11,6 +11,8 @@ export async function checkCaches(providers: ReturnType<DiscoveryService['getPro
   const caches = providers.filter(({ token }) => token === CACHE_MANAGER);
   const locks: unknown = providers.find(({ token }) => token === ApplicationLocks)?.instance;
   if (caches.length === 0 || !(locks instanceof ApplicationLocks)) return;
-  for (const locker of await locks.lockers.all())
+
+  for (const locker of await locks.lockers.all()) {
     for (const { instance } of caches) warnIfClearDeletesLocks(instance, getProbe(locker).context);
+  }
 }

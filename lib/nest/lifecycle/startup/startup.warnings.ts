@@ -52,6 +52,7 @@ export class StartupWarnings {
   checkMinHold({ name, method, rule }: LockedMember, locker: Locker): void {
     const { minHoldMs } = withDecoratorContext(rule.decorator, name, () => rule.getSettings(locker));
     const intervalMs = getShortestInterval(method);
+
     if (intervalMs !== undefined && minHoldMs > MAX_MIN_HOLD_RATIO * intervalMs) {
       this.#withLongMinHold.add(`${name} (minHold ${String(minHoldMs)} ms, a run every ${String(intervalMs)} ms)`);
     }
@@ -77,6 +78,7 @@ export class StartupWarnings {
     if (members.length === 0) return;
 
     const hasHandlers = mayHaveHandlers(instance);
+
     for (const { name, method } of members) {
       if (!hasHandlers || isSqsHandler(method)) this.#withoutInterceptors.add(name);
     }

@@ -26,6 +26,7 @@ export class ProductsService {
   async read(): Promise<Catalog> {
     const from = Date.now();
     const products: Product[] = [];
+
     for (let isLastPage = false; !isLastPage;) {
       const id = LessThan(products.at(-1)?.id ?? PRODUCT_COUNT + 1);
       const page = await this.products.find({ where: { id }, order: { id: 'DESC' }, take: PAGE_SIZE });
@@ -33,6 +34,7 @@ export class ProductsService {
       isLastPage = page.length < PAGE_SIZE;
       await setTimeout(PAGE_DELAY_MS);
     }
+
     return { products, from, to: Date.now() };
   }
 

@@ -19,8 +19,10 @@ export function wrapLibsqlStatement(
   sql: string,
 ): SqliteStatement {
   if (/^SELECT\b/.test(sql)) return statement;
+
   const withWriteLock = <T>(action: () => T): T => {
     connection.exec('BEGIN IMMEDIATE');
+
     try {
       const result = action();
       connection.exec('COMMIT');
@@ -30,6 +32,7 @@ export function wrapLibsqlStatement(
       throw error;
     }
   };
+
   return {
     all: (...values) => withWriteLock(() => statement.all(...values)),
     run: (...values) => withWriteLock(() => statement.run(...values)),

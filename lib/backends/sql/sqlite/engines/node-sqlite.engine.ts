@@ -36,6 +36,7 @@ export function nodeSqlite(): SqliteEngine | undefined {
   // supports it.
   const { DatabaseSync } = (process.getBuiltinModule('node:sqlite') ?? {}) as Partial<NodeSqlite>;
   if (DatabaseSync === undefined) return undefined;
+
   return (file) => {
     const database = withErrorCode(() => new DatabaseSync(file));
     return {
@@ -66,9 +67,12 @@ function withErrorCode<T>(action: () => T): T {
     return action();
   } catch (error) {
     const { errcode } = Object(error) as { errcode?: number };
+
     // The low byte of an extended result code is the primary result code.
-    if (errcode !== undefined)
+    if (errcode !== undefined) {
       Object.assign(error as Error, { code: RESULT_CODE_NAMES[errcode & 0xff] ?? 'SQLITE_ERROR' });
+    }
+
     throw error;
   }
 }

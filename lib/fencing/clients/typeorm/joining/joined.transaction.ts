@@ -59,6 +59,7 @@ export class JoinedTransaction implements Lender {
         ? (manager: EntityManager) => this.stack.enter(runner, (): unknown => Reflect.apply(work, undefined, [manager]))
         : work;
     const { transaction } = Object.getPrototypeOf(runner.manager) as { transaction: Method };
+
     try {
       return await transaction.apply(runner.manager, args.map(enter));
     } finally {
@@ -82,8 +83,11 @@ export class JoinedTransaction implements Lender {
     const hasSubscriber = this.dataSource.subscribers.some(
       (subscriber) => 'afterTransactionCommit' in subscriber || 'beforeTransactionCommit' in subscriber,
     );
-    if (hasSubscriber && this.monitor.unit)
+
+    if (hasSubscriber && this.monitor.unit) {
       reportMistake(this.monitor.unit, 'fencing-commit-subscriber', COMMIT_SUBSCRIBER);
+    }
+
     await this.stack.begin(runner, parent);
     if (level === undefined) return;
     const actual = await readIsolation(runner, this.engine, this.isolation);

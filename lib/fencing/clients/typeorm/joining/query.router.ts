@@ -39,13 +39,16 @@ export function routeQueries(dataSource: DataSource, root: QueryRunner, joins: b
     innerRunners.add(runner);
     return runner;
   });
+
   // `DataSource.transaction()` calls this method.
-  if (joins)
+  if (joins) {
     intercept(
       dataSource.manager,
       'transaction',
       (args, proceed) => findJoined(dataSource)?.runNested(args) ?? proceed(...args),
     );
+  }
+
   // On SQLite, these are two objects.
   for (const source of [dataSource, getDataSource(root)]) bypassQueryCache(source);
   watchOnce(root, watchRunners);
@@ -77,6 +80,7 @@ function watchRunners(prototype: object): void {
         if (innerRunners.has(runner)) checkQueryOutside(unit, writes, BYPASS);
         else checkQueryOutside(unit, writes, CALLER_TRANSACTION, 'fencing-caller-transaction');
       }
+
       return await send(...args);
     })();
   });
