@@ -16,6 +16,7 @@
  * | the server refused a batch                  | every record       | 60 s                                  |
  *
  * The second and third rules have a limit, because many single requests would make an overload worse (see `OVERLOAD`).
+ * Beyond that limit, a record is sent alone only when it gets no result for the second time.
  */
 
 import type { SwapRequest } from '../compare-and-swap/adapter.js';
@@ -55,7 +56,7 @@ export class BatchPolicy {
     return systemClock.mono() < this.#conflictsUntil;
   }
 
-  /** Whether the next request for this record may be part of a batch. */
+  /** Whether the next request for this record may be part of a batch. Ask once per request, because a retry counts towards the limit. */
   allows(id: string): boolean {
     // Only lock records are batched. If another write follows the batch, they still show whether the swap was applied.
     // Other records, such as marks, do not.

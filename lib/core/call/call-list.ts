@@ -68,7 +68,7 @@ export class CallList {
       queue.rejectWaiters(error, (call) => call.isStopped || revokedKeys.has(queue.storeKey));
     }
 
-    for (const lease of leases) lease.revoke('shutdown');
+    for (const lease of leases) lease.loseAndFreeKey('shutdown');
     for (const call of calls) call.endExtension();
   }
 }

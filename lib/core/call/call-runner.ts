@@ -74,7 +74,7 @@ export class CallRunner {
       result = await this.#unawaitedJoins.watch(leases, work, running);
     } catch (error) {
       // The loss probably caused the error, which the holder may catch.
-      for (const lease of leases) if (lease.isReentrant && lease.detectLoss()) lease.onStepRefused();
+      for (const lease of leases) if (lease.isReentrant && lease.detectLoss()) lease.recordRefusal();
       // The callback's error takes precedence over a lost lease or a failed release.
       await release(leases, settings);
       throw error;

@@ -12,8 +12,8 @@
  * leaves early, as `firstValueFrom()` does, continues before the release.
  *
  * Such a lease "lingers": it is still held, although its caller may consider it released. It stops lingering when a
- * subscriber takes it, or when it is released. This file records the lingering leases, so that three kinds of code can
- * wait for them first:
+ * subscriber takes it, when it is released, or, if its subscriber has left, when that iteration ends. This file records
+ * the lingering leases, so that three kinds of code can wait for them first:
  *
  * - A call with `wait: 0`, which would find the key busy.
  * - A call that would exceed the quota of held keys.

@@ -12,7 +12,7 @@ export interface CallerLease {
 export interface OwnLease extends CallerLease {
   /** Unlike `isLive`, this stays true while the work under a lease that an operator has revoked is stopping. */
   readonly blocksKey: boolean;
-  revoke(reason: LostReason): void;
+  loseAndFreeKey(reason: LostReason): void;
 }
 
 /** The leases that an async context holds: those of one call, linked to those of the enclosing calls. */

@@ -1,5 +1,5 @@
 import type { InternalLease } from './internal-lease.js';
-import { isKept, isTaken } from './kept-scopes.js';
+import { isClosedToLeftTasks, isKept } from './kept-scopes.js';
 import { type LeaseScope, searchHeld, searchInherited } from './lease-scope.js';
 import { findByKey } from './lease-set.js';
 
@@ -28,7 +28,7 @@ export function isInsideReentrantCall(lease: InternalLease): boolean {
 
 /** Whether the code of `scope` may join this lease of that scope. */
 export function mayJoin(scope: LeaseScope, lease: InternalLease): boolean {
-  return lease.isJoinable && !isTaken(scope, lease);
+  return lease.isJoinable && !isClosedToLeftTasks(scope, lease);
 }
 
 function getJoinable(scope: LeaseScope, locker: object, storeKey: string): InternalLease | undefined {

@@ -11,28 +11,29 @@
  * `lease-scope.ts`) is then "kept". The timer above is a "left task": code that the method has left running. It still has
  * the method's scope, so its call would join the lease, and `recount` would run at the same time as `charge()`.
  *
- * To prevent that, this file records the state of each kept scope:
+ * To prevent that, this file records the state of each kept scope. The last two rows concern a `sell()` that is itself a
+ * nested call, and has joined the lease of an outer method that also resolves to an Observable.
  *
- * - `offered`: the method has returned, and nobody has subscribed yet. A left task may join the leases.
- * - `taken`: a subscriber has taken the leases. A left task waits for the keys, like any other caller.
+ * | state     | what has happened                                             | the call of a left task |
+ * | --------- | ------------------------------------------------------------- | ----------------------- |
+ * | `offered` | `sell()` has returned, and nobody has subscribed yet          | joins the lease         |
+ * | `taken`   | a subscriber has taken the lease of `sell()`                  | waits for the key       |
+ * | `offered` | `sell()` has returned, and then the outer lease was taken     | waits for the key       |
+ * | `awaited` | the outer lease was taken, and then `sell()` has returned     | joins the lease         |
  *
- * `sell()` may itself be a nested call, which has joined the lease of an outer method that also resolves to an Observable.
- * When a subscriber takes that outer lease, it matters whether `sell()` has already returned:
- *
- * - If it has, the subscription does not wait for it. So its exclusive lease counts as taken too.
- * - If it has not, the subscription waits for it. Its scope becomes `offeredLate`, and its tasks may still join the lease.
+ * The last row is safe, because on an exclusive lease the outer subscription waits for a nested call that is still running.
  */
 
 import type { InternalLease } from './internal-lease.js';
 import { getLeaseScope, type LeaseScope, searchHeld } from './lease-scope.js';
 import { findByKey } from './lease-set.js';
 
-const keptScopes = new WeakMap<LeaseScope, 'offered' | 'offeredLate' | 'taken'>();
+const keptScopes = new WeakMap<LeaseScope, 'offered' | 'awaited' | 'taken'>();
 
 /** Records that the scope's method has returned, and offers its leases to a subscriber. */
 export function markScopeOffered(scope: LeaseScope): void {
-  const isLate = scope.leases.some((lease) => isOuterLeaseTaken(scope, lease));
-  keptScopes.set(scope, isLate ? 'offeredLate' : 'offered');
+  const isAwaited = scope.leases.some((lease) => isOuterLeaseTaken(scope, lease));
+  keptScopes.set(scope, isAwaited ? 'awaited' : 'offered');
 }
 
 /** Records that a subscriber has taken the scope's leases. From now on, a left task cannot join those leases. */
@@ -62,23 +63,26 @@ export function isHeldBySubscriber(scope: LeaseScope, storeKey: string): boolean
   return keptScopes.get(scope) === 'taken' && findByKey(scope.leases, 'storeKey', storeKey)?.isLive === true;
 }
 
-/**
- * Whether a subscriber has taken the scope's lease, or the outer lease that it has joined (see the header).
- *
- * The outer lease counts only for an exclusive lock. Under a read lock or a permit, nested calls run beside the
- * subscription anyway. A left task that could not join the lease would wait behind a writer, or for another permit.
- */
-export function isTaken(scope: LeaseScope, lease: InternalLease): boolean {
+/** Whether the call of a left task must wait for the key instead of joining this lease. See the table in the header. */
+export function isClosedToLeftTasks(scope: LeaseScope, lease: InternalLease): boolean {
   const state = keptScopes.get(scope);
-  if (state === 'offered') return lease.mode === 'exclusive' && isOuterLeaseTaken(scope, lease);
-  // With `offeredLate`, the outer lease does not count, because its subscription waits for this call.
-  return state === 'taken';
+  if (state === 'taken') return true;
+
+  // Under a read lock or a permit, nested calls run beside the outer subscription anyway. A left task that could not
+  // join the lease would wait behind a writer, or for another permit.
+  return state === 'offered' && lease.mode === 'exclusive' && isOuterLeaseTaken(scope, lease);
 }
 
-/** Whether a subscriber has taken the outer lease that `lease` has joined. */
+/** Whether a subscriber has taken an outer lease that `lease` has joined. */
 function isOuterLeaseTaken(scope: LeaseScope, lease: InternalLease): boolean {
-  const outerScope = findOuterScope(scope.outer, lease);
-  return outerScope !== undefined && isTaken(outerScope, lease);
+  let outer = findOuterScope(scope.outer, lease);
+
+  // There may be several nested methods in between, each of which has returned an Observable that nobody has subscribed to.
+  while (outer && lease.mode === 'exclusive' && keptScopes.get(outer) === 'offered') {
+    outer = findOuterScope(outer.outer, lease);
+  }
+
+  return outer !== undefined && keptScopes.get(outer) === 'taken';
 }
 
 /** Finds the innermost scope, from `innermost` on, with a lease that `lease` has joined. */

@@ -13,26 +13,28 @@
  *
  * | function              | used for                      | `currentLease()` | a call on the same key                   |
  * | --------------------- | ----------------------------- | ---------------- | ---------------------------------------- |
- * | none                  | ordinary nested code          | finds the lease  | joins the lease, or throws if it is lost |
+ * | none                  | ordinary nested code          | finds the lease  | joins the lease                          |
  * | `runAsFollowUp`       | `afterCommit()`, a subscriber | finds the lease  | joins the lease, or replaces a lost one  |
  * | `runAsSeparateCaller` | an event listener             | finds the lease  | waits for the key                        |
  * | `detached`            | work that nobody awaits       | finds none       | waits for the key                        |
  *
  * A separate caller "inherits" the scopes instead of holding them. It can still join an inherited lease with
- * `reentrant: true`, or as `publisher-wait.ts` describes.
+ * `reentrant: true`, or as `publisher-wait.ts` describes. Ordinary nested code throws instead of joining a lost lease,
+ * for as long as its holder is running (see `lost-holder.ts`).
  */
 
 import type { ObservedCall } from '../diagnostics/observed-call.js';
 import { ContextSlot } from '../async-context/context-slot.js';
 import { getCaller, runWithoutCaller } from '../async-context/current-caller.js';
 import type { HeldScope } from './caller.js';
+import { dropFinishedScopes, freeReleasedLeases, isScopeFinished } from './finished-scopes.js';
 import type { Lease } from './lease.js';
 import type { InternalLease } from './internal-lease.js';
 
 /** The leases of one call, in the linked list of the calls that enclose an async context, innermost first. */
 export interface LeaseScope extends HeldScope {
   readonly locker: object;
-  /** In the order in which they were locked. {@link dropIfFinished} empties this after their release. */
+  /** In the order in which they were locked. {@link freeReleasedLeases} empties this after their release. */
   leases: readonly InternalLease[];
   /** Whether the call has joined an outer lease on each of its keys. It stays known when `leases` is emptied. */
   readonly isReentrant: boolean;
@@ -57,7 +59,7 @@ export function runWithLeases<T>(
 ): T | Promise<Awaited<T>> {
   const current = scopes.getStore();
   const isReentrant = leases.every((lease) => lease.isReentrant);
-  const outer = current && dropFinished(current, leases[0]);
+  const outer = current && dropFinishedScopes(current, leases[0], isFollowUpOf);
   const scope = { locker, leases, isReentrant, tick: tick ?? current?.tick, outer };
 
   let observed: ObservedCall | undefined;
@@ -81,7 +83,8 @@ export function runAsSeparateCaller<T>(work: () => T): T {
   const all = listScopes();
   // A task that has outlived its lost lease passes that lease on, so that the work fails its fencing check.
   const innermost = all.find(hasLease);
-  const inherited = all.filter((scope) => !dropIfFinished(scope) || scope === innermost);
+  const inherited = all.filter((scope) => !isScopeFinished(scope) || scope === innermost);
+  for (const scope of all.filter(isScopeFinished)) freeReleasedLeases(scope);
   return inheritedScopes.run(inherited, () => scopes.run(undefined, work));
 }
 
@@ -169,52 +172,4 @@ export function hasLease({ leases }: LeaseScope): boolean {
 /** A lost lease also counts as unreleased. */
 export function isUnreleased({ state }: Lease): boolean {
   return state !== 'released';
-}
-
-/**
- * Whether the lease belongs to an Observable or stream that a loss has stopped. Its promises may still be running.
- *
- * @param call the call that is starting. If it has the lease's method and key, the result is false: that is a reader
- * which starts the Observable or stream again, from the async context of its last value
- */
-export function isAbandoned(
-  lease: InternalLease | undefined,
-  call: Pick<InternalLease, 'storeKey' | 'settings'> | undefined,
-): boolean {
-  if (lease?.holderState !== 'abandoned') return false;
-  return lease.storeKey !== call?.storeKey || lease.settings.method !== call.settings.method;
-}
-
-/**
- * Removes the scopes of finished calls from a list, and returns its new head. A call that starts the next one from a
- * timer would otherwise make the list grow for ever.
- *
- * @param next the first lease of the call that is starting
- */
-function dropFinished(head: LeaseScope, next: InternalLease | undefined): LeaseScope | undefined {
-  const skip = (from: LeaseScope | undefined): LeaseScope | undefined => {
-    let scope = from;
-    while (scope && dropIfFinished(scope) && !isAbandoned(scope.leases[0], next)) scope = scope.outer;
-    return scope;
-  };
-
-  let first = skip(head);
-  // A follow-up also skips the scope of a stopped Observable or stream. It does so only at the head of the list, because
-  // the promises of that Observable or stream share the links behind the head, and must still find the scope.
-  while (first && isFollowUpOf(first) && dropIfFinished(first)) first = skip(first.outer);
-
-  for (let scope = first; scope; scope = scope.outer) scope.outer = skip(scope.outer);
-  return first;
-}
-
-/**
- * Returns whether the scope's call has finished, so that the scope can be removed from a list.
- *
- * It also empties such a scope to free its leases, because on Node 20 and 22 the promises of the next call still refer to
- * the scope. Lost leases stay, so that a task that the finished call has left running still fails its fencing check.
- */
-function dropIfFinished(scope: LeaseScope): boolean {
-  if (!scope.leases.every(({ isFinished }) => isFinished)) return false;
-  if (!scope.leases.some(isUnreleased)) scope.leases = [];
-  return true;
 }

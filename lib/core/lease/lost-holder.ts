@@ -7,7 +7,8 @@
 import timers from 'node:timers';
 import type { Settings } from '../contract/options.js';
 import { findInheritedLease, findJoinableLease, mayJoin } from './joinable-lease.js';
-import { isAbandoned, isFollowUpOf, searchHeld, searchScopes } from './lease-scope.js';
+import { isAbandonedFor } from './finished-scopes.js';
+import { isFollowUpOf, searchHeld, searchScopes } from './lease-scope.js';
 import type { HolderState, InternalLease } from './internal-lease.js';
 import type { Lease } from './lease.js';
 import { findByKey, type LeaseSet } from './lease-set.js';
@@ -30,7 +31,9 @@ export function findLostLease(locker: object, storeKey: string, settings: Settin
     }
 
     // The loss of any key has stopped the call, and so has released this one too.
-    return isAbandoned(lease, { storeKey, settings }) ? scope.leases.find(({ lostReason }) => lostReason) : undefined;
+    return isAbandonedFor({ storeKey, settings }, lease)
+      ? scope.leases.find(({ lostReason }) => lostReason)
+      : undefined;
   });
   // A call with `reentrant: false` may have acquired the key again.
   if (!lost || findJoinableLease(locker, storeKey)) return undefined;
@@ -42,7 +45,7 @@ export function findLostLease(locker: object, storeKey: string, settings: Settin
  * loop would otherwise freeze the process.
  */
 export async function refuseStep(lost: InternalLease): Promise<never> {
-  const error = lost.onStepRefused();
+  const error = lost.recordRefusal();
   await new Promise((resolve) => setImmediate(resolve));
   throw error;
 }

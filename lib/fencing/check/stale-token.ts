@@ -10,6 +10,6 @@ export function rejectStaleToken({ storeKey, backend, token }: FencingToken): St
     const lease = findByKey(leases, 'storeKey', storeKey);
     return lease?.token === token ? lease : undefined;
   });
-  own?.onStepRefused(error);
+  own?.recordRefusal(error);
   return error;
 }

@@ -6,7 +6,7 @@
  *   @Locked('report', { once: 'tick' })            callJobMethod
  *
  * The first two can also be message handlers. The message's Delivery then acquires the lock, because it must return a
- * refused message to the broker.
+ * refused message to the broker. A method with `batch` is in `batched.method.ts`, and comes here only to run a call alone.
  */
 
 import { callJob } from './job.method.js';

@@ -34,7 +34,7 @@ export const PLANTED_DEFECTS: readonly PlantedDefect[] = [
     violation: 'overlapped another',
     plant: () =>
       jest.spyOn(HeldLease.prototype, 'revokeGracefully').mockImplementation(function (this: HeldLease) {
-        this.revoke('forced');
+        this.loseAndFreeKey('forced');
       }),
   },
   {

@@ -22,7 +22,7 @@ import { boot, getResultOrCode, serve } from '../../support/nest/application.js'
 type Work = () => unknown;
 
 /** Ends the lease of the calling holder, as `maxHold` does. */
-const loseLease = (key = 'counter'): void => (currentLease(key) as HeldLease).revoke('maxHold');
+const loseLease = (key = 'counter'): void => (currentLease(key) as HeldLease).loseAndFreeKey('maxHold');
 
 @Injectable()
 class Counter {
@@ -266,7 +266,9 @@ describe.each([true, false])('a holder that has lost its lease, with strict: %s'
       const keepContext = tap(() => contexts.push(AsyncLocalStorage.snapshot()));
       const source = counter.feed('counter', () => {
         const lease = currentLease() as HeldLease;
-        const inner = counter.feed('counter', () => concat(of(1), new Observable(() => lease.revoke('maxHold'))));
+        const inner = counter.feed('counter', () =>
+          concat(of(1), new Observable(() => lease.loseAndFreeKey('maxHold'))),
+        );
         return inner.pipe(keepContext);
       });
       await getResultOrCode(() => lastValueFrom(source.pipe(keepContext)));
@@ -307,7 +309,7 @@ describe.each([true, false])('a holder that has lost its lease, with strict: %s'
       // Imitates a stall, which the release notices.
       const lease = currentLease() as HeldLease;
       lease.verify = (): undefined => {
-        lease.revoke('expired');
+        lease.loseAndFreeKey('expired');
       };
       return of(1);
     });

@@ -43,7 +43,7 @@ describe('the table of lease states', () => {
       return lease;
     },
     'the machine may have slept past the deadline': acquireAndSleep,
-    'the same, and release() asks the backend': async () => {
+    'release() asks the backend after such a sleep': async () => {
       const lease = await acquireAndSleep();
       void lease.release();
       return lease;

@@ -84,7 +84,7 @@ describe('a trivial query', () => {
 
   it('is not sent after a lost lease', async () => {
     const result = await run(() => {
-      setTimeout((lease) => (lease as HeldLease).revoke('maxHold'), 3_000, currentLease());
+      setTimeout((lease) => (lease as HeldLease).loseAndFreeKey('maxHold'), 3_000, currentLease());
       return inParallel(...repeat(4, () => sleep(2_000)));
     });
     expect(result).toEqual({ outcome: 'LOCK_LOST', pings: [20] });

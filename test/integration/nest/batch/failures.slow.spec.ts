@@ -9,7 +9,7 @@ import { toOutcome, useShop } from './shop.fixture.js';
 const { start, stored, insert, query, getDataSource } = useShop();
 const BAD = 'Error: bad item';
 
-const lose = (lease: Lease): void => (lease as HeldLease).revoke('maxHold');
+const lose = (lease: Lease): void => (lease as HeldLease).loseAndFreeKey('maxHold');
 
 function failOn(bad: string, items: readonly string[]): void {
   if (items.some((item) => bad.includes(item))) throw new Error('bad item');

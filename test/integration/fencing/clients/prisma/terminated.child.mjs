@@ -7,7 +7,7 @@ import { openClient } from '../../../../support/fencing/open-client.mjs';
 const { transactions, write, close } = await openClient(process.argv[2], process.argv[3], 1);
 const lease = await new Locker(memory({ singleProcess: true })).acquire('key');
 await fencedTransaction(transactions, lease, () => {
-  lease.revoke('maxHold');
+  lease.loseAndFreeKey('maxHold');
   return write(1, -1);
 }).catch((error) => console.log(error.name));
 await close();

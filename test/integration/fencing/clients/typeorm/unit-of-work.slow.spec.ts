@@ -360,7 +360,7 @@ describe('a callback of afterCommit()', () => {
       @Locked('strict', { transaction: true, onLost: 'throw' })
       async run(): Promise<void> {
         const lease = currentLease() as HeldLease;
-        subscribe({ afterTransactionCommit: () => lease.revoke('shutdown') });
+        subscribe({ afterTransactionCommit: () => lease.loseAndFreeKey('shutdown') });
         await sell().then(onCommit('commit'));
       }
     }

@@ -1,0 +1,94 @@
+/*
+ *     @Locked('poll')
+ *     async poll() {
+ *       setTimeout(() => this.poll(), 1_000);
+ *     }
+ *
+ * Each call above starts in the async context of the previous one, so its list of scopes (see `lease-scope.ts`) would grow
+ * for ever. A call that starts therefore removes the scopes of finished calls from the list.
+ *
+ * One kind of finished scope stays. If a lease is lost, its Observable or stream is stopped and its call finishes, but the
+ * promises in it keep running:
+ *
+ *     @Locked('feed')
+ *     feed() {
+ *       return defer(async () => {
+ *         await readSlowly(); // The lease is lost here.
+ *         await this.locks.using('feed', write); // Must throw, instead of writing under a new lease.
+ *       });
+ *     }
+ *
+ * Such a lease is "abandoned". The call of `write` can only throw if it still finds that lease in the list.
+ */
+
+import type { InternalLease } from './internal-lease.js';
+
+/** The part of a `LeaseScope` that this file changes. */
+interface Scope {
+  leases: readonly InternalLease[];
+  outer: this | undefined;
+}
+
+/** The key and the settings of a call that is starting. */
+type StartingCall = Pick<InternalLease, 'storeKey' | 'settings'>;
+
+/**
+ * Removes the scopes of finished calls from a list, and returns its new head.
+ *
+ * @param isFollowUpOf whether the call does not rely on a scope's leases, and so may ignore that they are abandoned
+ */
+export function dropFinishedScopes<S extends Scope>(
+  head: S,
+  call: StartingCall | undefined,
+  isFollowUpOf: (scope: S) => boolean,
+): S | undefined {
+  let first = skipFinished(head, call);
+
+  // Starting behind an abandoned scope affects only this call. Removing one from the middle would change a link that
+  // the promises of its Observable share, so those stay even for a follow-up.
+  while (first && isFollowUpOf(first) && isScopeFinished(first)) {
+    first = skipFinished(first.outer, call);
+  }
+
+  for (let scope = first; scope; scope = scope.outer) {
+    scope.outer = skipFinished(scope.outer, call);
+  }
+
+  return first;
+}
+
+/** Returns the first scope, from `innermost` on, that is still running or is abandoned. */
+function skipFinished<S extends Scope>(innermost: S | undefined, call: StartingCall | undefined): S | undefined {
+  let scope = innermost;
+
+  while (scope && isScopeFinished(scope)) {
+    freeReleasedLeases(scope);
+    if (isAbandonedFor(call, scope.leases[0])) break;
+    scope = scope.outer;
+  }
+
+  return scope;
+}
+
+export function isScopeFinished({ leases }: Scope): boolean {
+  return leases.every(({ isFinished }) => isFinished);
+}
+
+/**
+ * Empties a finished scope, because on Node 20 and 22 the promises of the next call still refer to it. A scope with a lost
+ * lease is left as it is, so that a task that its call has left running still fails its fencing check.
+ */
+export function freeReleasedLeases(scope: Scope): void {
+  if (scope.leases.every(({ state }) => state === 'released')) scope.leases = [];
+}
+
+/**
+ * Whether the lease is abandoned, and the call may come from its promises. A call of the same method and key is instead
+ * taken for the reader, who starts the Observable or stream again from the async context of its last value.
+ */
+export function isAbandonedFor(call: StartingCall | undefined, lease: InternalLease | undefined): boolean {
+  if (lease?.holderState !== 'abandoned') return false;
+
+  const isRestart = lease.storeKey === call?.storeKey && lease.settings.method === call.settings.method;
+  return !isRestart;
+}
