@@ -83,7 +83,7 @@ export type Verdict<
       ? Wrong<'onBusy does not match the parameters of the method.'>
       : Fits<PermitsArgs, Method> extends false
         ? Wrong<'The permits function does not match the parameters of the method.'>
-        : [Instead<BusyMode, BusyResult>] extends [ResultOf<Method>]
+        : [Instead<BusyMode, AnswerFor<Method, BusyResult>>] extends [ResultOf<Method>]
           ? number extends BatchSize
             ? UnavailableVerdict<Method, Unavailable>
             : BatchVerdict<Method, Unavailable>
@@ -127,6 +127,9 @@ type Instead<BusyMode, BusyResult> =
   HasAnswer<BusyResult> extends true
     ? Awaited<BusyResult> | ([BusyMode] extends ['skip'] ? Fallback<BusyMode> : never)
     : Fallback<BusyMode>;
+
+/** For a method without a result, `onBusy` may return `{}`, for example as the body of a response. */
+type AnswerFor<Method, BusyResult> = [NoAnswer, void] extends [BusyResult, ResultOf<Method>] ? NoAnswer : BusyResult;
 
 /** Whether `BusyResult` is the result of a function, which may be `any`. It is `unknown` in a plain `LockedOptions`. */
 type HasAnswer<BusyResult> = 0 extends 1 & BusyResult

@@ -98,6 +98,13 @@ export const CASES: Readonly<Record<string, Cases>> = {
       `{ class Shop { @composeLocked(Locked(['a', 'b'], ${options})) async sell(): Promise<${result}> { return done; } } }`,
     DECORATOR_COMBINATIONS,
   ),
+  'an empty answer': {
+    valid: ['void', 'object'].map(
+      (result) =>
+        `{ class Shop { @Locked('k', { onBusy: () => ({}) }) async sell(): Promise<${result}> { throw done; } } }`,
+    ),
+    invalid: ["{ class Shop { @Locked('k', { onBusy: () => ({}) }) async sell(): Promise<Done> { return done; } } }"],
+  },
   '@UseLock, which does not check the result': {
     valid: COMBINATIONS.map(([options]) => `{ class Shop { @UseLock(() => 'k', ${options}) sell() {} } }`),
     invalid: [],
