@@ -12,9 +12,15 @@ import { warnAboutMissingInternal } from './missing-internal.js';
 const HANDLERS_JOIN_LEASE =
   "This is unsafe: an event handler can join its publisher's lock, and run at the same time. Set `reentrant: false` on the locks of event handlers.";
 
-/** Call this before `onApplicationBootstrap`, where `@nestjs/event-emitter` adds its listeners. */
-export function separateEventHandlers(discovery: DiscoveryService): void {
+/**
+ * Call this before `onApplicationBootstrap`, where `@nestjs/event-emitter` adds its listeners.
+ *
+ * @param handled the instances that an earlier call has seen
+ */
+export function separateEventHandlers(discovery: DiscoveryService, handled?: ReadonlySet<unknown>): void {
   for (const { instance, isSingleton } of discoverInstances(discovery)) {
+    if (handled?.has(instance)) continue;
+
     // Only the class is inspected, because some providers are proxies that throw when used outside a request.
     const members = Object(Object.getPrototypeOf(instance)) as object;
 

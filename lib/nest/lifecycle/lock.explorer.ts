@@ -43,7 +43,8 @@ const GRAPHQL_OPTIONS = 'GqlModuleOptions';
  */
 @Injectable()
 export class LockExplorer implements OnModuleInit {
-  #isPrepared = false;
+  /** The instances that {@link prepare} has seen. */
+  readonly #prepared = new Set<unknown>();
 
   constructor(
     private readonly discovery: DiscoveryService,
@@ -62,17 +63,18 @@ export class LockExplorer implements OnModuleInit {
 
   /**
    * Does what a locked call depends on. ApplicationLocksModule calls this first, because the hooks of other modules can
-   * precede those of LockModule.
+   * precede those of LockModule. `onModuleInit()` repeats it for the modules that those hooks have loaded lazily.
    *
    * @throws LockUsageError if an instance cannot be bound
    */
   prepare(): void {
-    if (this.#isPrepared) return;
-    this.#isPrepared = true;
+    const instances = this.#getWrappers()
+      .map(({ instance }): unknown => instance)
+      .filter((instance) => !this.#prepared.has(instance));
 
-    separateEventHandlers(this.discovery);
-    const instances = this.#getWrappers().map(({ instance }): unknown => instance);
+    separateEventHandlers(this.discovery, this.#prepared);
     this.transactions.discover(instances);
+    for (const instance of instances) this.#prepared.add(instance);
 
     // If several LockModules have different default Lockers, the right one for an instance is ambiguous.
     if (new Set(this.#getDefaultLockers()).size !== 1) return;

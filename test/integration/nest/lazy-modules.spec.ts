@@ -5,7 +5,7 @@ import { setImmediate } from 'node:timers/promises';
 import { type DynamicModule, Injectable, Module, type ModuleMetadata, type Type } from '@nestjs/common';
 import { LazyModuleLoader, NestFactory } from '@nestjs/core';
 import { ScheduleModule } from '@nestjs/schedule';
-import { LockBackendError, LockModule, LockService, memory } from 'nestjs-locked';
+import { LockBackendError, Locked, LockModule, LockService, memory } from 'nestjs-locked';
 import { Gate } from '../../support/gate.js';
 import { getResultOrCode } from '../../support/nest/application.js';
 
@@ -153,4 +153,32 @@ it('a lazy import that could not create its Locker does not fail a later one', a
   await expect(load({ imports: [LockModule.forRoot({ ...options, lease: 'broken' })] })).rejects.toThrow('broken');
   await expect(load({ imports: [LockModule.forRoot(options)] })).resolves.toBeDefined();
   await app.close();
+});
+
+it("binds a factory's instance in a module that an earlier onModuleInit() has loaded", async () => {
+  class Plugin {
+    @Locked('plugin')
+    async run(): Promise<string> {
+      return 'ran';
+    }
+  }
+
+  @Injectable()
+  class Host {
+    plugin: Plugin | undefined;
+
+    constructor(private readonly loader: LazyModuleLoader) {}
+
+    async onModuleInit(): Promise<void> {
+      const providers = [{ provide: Plugin, useFactory: () => new Plugin() }];
+      const feature = await this.loader.load(() => createModule({ providers }));
+      this.plugin = feature.get(Plugin);
+    }
+  }
+
+  const host = { module: createModule({ providers: [Host] }), global: true };
+  const { app } = await start(host, LockModule.forRoot({ backend: 'memory:' }));
+  const result = await getResultOrCode(() => app.get(Host).plugin!.run());
+  await app.close();
+  expect(result).toBe('ran');
 });
