@@ -6,7 +6,7 @@
  * reads and swaps of many records in one command, a batch (see `command.batcher.ts`). But one record can then delay all
  * the others: the server may block on it, or its swap may conflict with the write of another process.
  *
- * `UpdateSender` reports what happens to its requests, and this policy decides which ones must be sent alone:
+ * `UpdateSender` reports what happens to its requests, and this policy decides which lock records must be sent alone:
  *
  * | what has happened                           | what is sent alone | for how long                          |
  * | ------------------------------------------- | ------------------ | ------------------------------------- |
@@ -16,7 +16,7 @@
  * | the server refused a batch                  | every record       | 60 s                                  |
  *
  * The second and third rules have a limit, because many single requests would make an overload worse (see `OVERLOAD`).
- * Beyond that limit, a record is sent alone only when it gets no result for the second time.
+ * Beyond that limit, a record is sent alone only when it gets no result twice within 10 s.
  */
 
 import type { SwapRequest } from '../compare-and-swap/adapter.js';

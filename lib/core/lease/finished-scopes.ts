@@ -35,21 +35,24 @@ type StartingCall = Pick<InternalLease, 'storeKey' | 'settings'>;
 /**
  * Removes the scopes of finished calls from a list, and returns its new head.
  *
- * @param isFollowUpOf whether the call does not rely on a scope's leases, and so may ignore that they are abandoned
+ * @param isFollowUpOf whether the call is a follow-up of a scope, such as a callback of `afterCommit()`. A follow-up does
+ * not rely on that scope's leases, so it need not throw if they are abandoned
  */
 export function dropFinishedScopes<S extends Scope>(
   head: S,
   call: StartingCall | undefined,
   isFollowUpOf: (scope: S) => boolean,
 ): S | undefined {
+  // Step 1: find the scope to which the new call links. Only this call uses that link, so a follow-up may also skip
+  // abandoned scopes here.
   let first = skipFinished(head, call);
 
-  // Starting behind an abandoned scope affects only this call. Removing one from the middle would change a link that
-  // the promises of its Observable share, so those stay even for a follow-up.
   while (first && isFollowUpOf(first) && isScopeFinished(first)) {
     first = skipFinished(first.outer, call);
   }
 
+  // Step 2: shorten the rest of the list in place. Other async contexts share these links, including the promises of an
+  // abandoned Observable, so a follow-up gets no exception here.
   for (let scope = first; scope; scope = scope.outer) {
     scope.outer = skipFinished(scope.outer, call);
   }
@@ -83,8 +86,8 @@ export function freeReleasedLeases(scope: Scope): void {
 }
 
 /**
- * Whether the lease is abandoned, and the call may come from its promises. A call of the same method and key is instead
- * taken for the reader, who starts the Observable or stream again from the async context of its last value.
+ * Whether the call must treat the lease as abandoned. The exception is a call of the same method and key. That is a
+ * restart, as in `feed().pipe(retry())`, which also runs in the old async context, and may get a new lease.
  */
 export function isAbandonedFor(call: StartingCall | undefined, lease: InternalLease | undefined): boolean {
   if (lease?.holderState !== 'abandoned') return false;

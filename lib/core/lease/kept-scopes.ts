@@ -11,29 +11,34 @@
  * `lease-scope.ts`) is then "kept". The timer above is a "left task": code that the method has left running. It still has
  * the method's scope, so its call would join the lease, and `recount` would run at the same time as `charge()`.
  *
- * To prevent that, this file records the state of each kept scope. The last two rows concern a `sell()` that is itself a
- * nested call, and has joined the lease of an outer method that also resolves to an Observable.
+ * To prevent that, a kept scope has two states. It is `offered` until somebody subscribes, and a left task may join the
+ * lease. Then it is `taken`, and a left task waits for the key like any other caller.
  *
- * | state     | what has happened                                             | the call of a left task |
- * | --------- | ------------------------------------------------------------- | ----------------------- |
- * | `offered` | `sell()` has returned, and nobody has subscribed yet          | joins the lease         |
- * | `taken`   | a subscriber has taken the lease of `sell()`                  | waits for the key       |
- * | `offered` | `sell()` has returned, and then the outer lease was taken     | waits for the key       |
- * | `awaited` | the outer lease was taken, and then `sell()` has returned     | joins the lease         |
+ * The subscriber may also belong to an outer method, whose exclusive lease `sell()` has joined:
  *
- * The last row is safe, because on an exclusive lease the outer subscription waits for a nested call that is still running.
+ *     @Locked('stock')
+ *     async checkout() {
+ *       await this.sell(); // Nobody subscribes to this result, so its scope stays `offered`.
+ *       return defer(() => ship());
+ *     }
+ *
+ * `recount` must not run beside `ship()` either. So a left task also waits for the key once the outer lease is taken.
+ *
+ * There is one exception. If `checkout()` does not await `sell()`, the outer lease can be taken while `sell()` is still
+ * running. `ship()` then waits for `sell()`, so the tasks of `sell()` may join the lease. That scope has a third state,
+ * `offeredAfterOuterTaken`.
  */
 
 import type { InternalLease } from './internal-lease.js';
 import { getLeaseScope, type LeaseScope, searchHeld } from './lease-scope.js';
 import { findByKey } from './lease-set.js';
 
-const keptScopes = new WeakMap<LeaseScope, 'offered' | 'awaited' | 'taken'>();
+const keptScopes = new WeakMap<LeaseScope, 'offered' | 'offeredAfterOuterTaken' | 'taken'>();
 
 /** Records that the scope's method has returned, and offers its leases to a subscriber. */
 export function markScopeOffered(scope: LeaseScope): void {
-  const isAwaited = scope.leases.some((lease) => isOuterLeaseTaken(scope, lease));
-  keptScopes.set(scope, isAwaited ? 'awaited' : 'offered');
+  const isOuterTaken = scope.leases.some((lease) => isOuterLeaseTaken(scope, lease));
+  keptScopes.set(scope, isOuterTaken ? 'offeredAfterOuterTaken' : 'offered');
 }
 
 /** Records that a subscriber has taken the scope's leases. From now on, a left task cannot join those leases. */
@@ -63,7 +68,7 @@ export function isHeldBySubscriber(scope: LeaseScope, storeKey: string): boolean
   return keptScopes.get(scope) === 'taken' && findByKey(scope.leases, 'storeKey', storeKey)?.isLive === true;
 }
 
-/** Whether the call of a left task must wait for the key instead of joining this lease. See the table in the header. */
+/** Whether the call of a left task must wait for the key instead of joining this lease. */
 export function isClosedToLeftTasks(scope: LeaseScope, lease: InternalLease): boolean {
   const state = keptScopes.get(scope);
   if (state === 'taken') return true;

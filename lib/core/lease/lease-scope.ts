@@ -18,6 +18,8 @@
  * | `runAsSeparateCaller` | an event listener             | finds the lease  | waits for the key                        |
  * | `detached`            | work that nobody awaits       | finds none       | waits for the key                        |
  *
+ * A callback of `afterCommit()` runs after its own method's release, so it finds only the leases of outer calls.
+ *
  * A separate caller "inherits" the scopes instead of holding them. It can still join an inherited lease with
  * `reentrant: true`, or as `publisher-wait.ts` describes. Ordinary nested code throws instead of joining a lost lease,
  * for as long as its holder is running (see `lost-holder.ts`).

@@ -35,7 +35,7 @@ describe('the table of lease states', () => {
   }
 
   const situations: Record<string, () => Promise<InternalLease>> = {
-    'granted or renewed': acquire,
+    'the usual case, between renewals': acquire,
     'renewals fail, and less than half remains': async () => {
       const lease = await acquire();
       fixture.backend.always.renew = () => Promise.reject(new Error('The backend is down.'));
