@@ -129,7 +129,9 @@ type Instead<BusyMode, BusyResult> =
     : Fallback<BusyMode>;
 
 /** For a method without a result, `onBusy` may return `{}`, for example as the body of a response. */
-type AnswerFor<Method, BusyResult> = [NoAnswer, void] extends [BusyResult, ResultOf<Method>] ? NoAnswer : BusyResult;
+type AnswerFor<Method, BusyResult> = [NoAnswer, Promise<void>] extends [BusyResult, Promise<ResultOf<Method>>]
+  ? NoAnswer
+  : BusyResult;
 
 /** Whether `BusyResult` is the result of a function, which may be `any`. It is `unknown` in a plain `LockedOptions`. */
 type HasAnswer<BusyResult> = 0 extends 1 & BusyResult

@@ -10,7 +10,7 @@ function readTable(): Row[] {
   const source = readFileSync(new URL('../../../lib/core/lease/internal-lease.ts', import.meta.url), 'utf8');
   const lines = source.split('\n').filter((line) => line.startsWith(' * |'));
   const [names = [], , ...rows] = lines.map((line) => line.split(/\s*\|\s*/).slice(1, -1));
-  return rows.map((cells) => Object.fromEntries(cells.map((cell, i) => [names[i], cell])));
+  return rows.map((cells) => Object.fromEntries(cells.map((cell, i) => [names[i]!, cell] as const)));
 }
 
 describe('the table of lease states', () => {
