@@ -16,7 +16,7 @@
  * | the server refused a batch                  | every record       | 60 s                                  |
  *
  * The second and third rules have a limit, because many single requests would make an overload worse (see `OVERLOAD`).
- * Beyond that limit, a record is sent alone only when it gets no result twice within 10 s.
+ * Beyond that limit, the second rule applies only to a record that gets no result twice within 10 s.
  */
 
 import type { SwapRequest } from '../compare-and-swap/adapter.js';

@@ -11,7 +11,7 @@
  * `lease-scope.ts`) is then "kept". The timer above is a "left task": code that the method has left running. It still has
  * the method's scope, so its call would join the lease, and `recount` would run at the same time as `charge()`.
  *
- * To prevent that, a kept scope has two states. It is `offered` until somebody subscribes, and a left task may join the
+ * To prevent that, each kept scope has a state. It is `offered` until somebody subscribes, and a left task may join the
  * lease. Then it is `taken`, and a left task waits for the key like any other caller.
  *
  * The subscriber may also belong to an outer method, whose exclusive lease `sell()` has joined:
@@ -25,8 +25,9 @@
  * `recount` must not run beside `ship()` either. So a left task also waits for the key once the outer lease is taken.
  *
  * There is one exception. If `checkout()` does not await `sell()`, the outer lease can be taken while `sell()` is still
- * running. `ship()` then waits for `sell()`, so the tasks of `sell()` may join the lease. That scope has a third state,
- * `offeredAfterOuterTaken`.
+ * running. `ship()` then starts only after the lease of `sell()` has been released, which includes every call that has
+ * joined it. So a left task may join that lease while it lasts. The scope of `sell()` gets the state
+ * `offeredAfterOuterTaken` for this.
  */
 
 import type { InternalLease } from './internal-lease.js';
@@ -37,7 +38,8 @@ const keptScopes = new WeakMap<LeaseScope, 'offered' | 'offeredAfterOuterTaken' 
 
 /** Records that the scope's method has returned, and offers its leases to a subscriber. */
 export function markScopeOffered(scope: LeaseScope): void {
-  const isOuterTaken = scope.leases.some((lease) => isOuterLeaseTaken(scope, lease));
+  // One key is enough, because a subscription that waits for this call waits for all of its keys.
+  const isOuterTaken = scope.leases.some((lease) => isOuterScopeClosed(scope, lease));
   keptScopes.set(scope, isOuterTaken ? 'offeredAfterOuterTaken' : 'offered');
 }
 
@@ -70,24 +72,28 @@ export function isHeldBySubscriber(scope: LeaseScope, storeKey: string): boolean
 
 /** Whether the call of a left task must wait for the key instead of joining this lease. */
 export function isClosedToLeftTasks(scope: LeaseScope, lease: InternalLease): boolean {
-  const state = keptScopes.get(scope);
-  if (state === 'taken') return true;
-
-  // Under a read lock or a permit, nested calls run beside the outer subscription anyway. A left task that could not
-  // join the lease would wait behind a writer, or for another permit.
-  return state === 'offered' && lease.mode === 'exclusive' && isOuterLeaseTaken(scope, lease);
+  switch (keptScopes.get(scope)) {
+    case undefined:
+      return false;
+    case 'taken':
+      return true;
+    case 'offered':
+      // Under a read lock or a permit, nested calls run beside the outer subscription anyway. A left task that could not
+      // join the lease would wait behind a writer, or for another permit.
+      return lease.mode === 'exclusive' && isOuterScopeClosed(scope, lease);
+    case 'offeredAfterOuterTaken':
+      // The outer subscription waits for this method, so the method's tasks cannot run beside it.
+      return false;
+  }
 }
 
-/** Whether a subscriber has taken an outer lease that `lease` has joined. */
-function isOuterLeaseTaken(scope: LeaseScope, lease: InternalLease): boolean {
-  let outer = findOuterScope(scope.outer, lease);
-
-  // There may be several nested methods in between, each of which has returned an Observable that nobody has subscribed to.
-  while (outer && lease.mode === 'exclusive' && keptScopes.get(outer) === 'offered') {
-    outer = findOuterScope(outer.outer, lease);
-  }
-
-  return outer !== undefined && keptScopes.get(outer) === 'taken';
+/**
+ * Asks the same question about the scope of the outer method, such as `checkout()`, whose lease `lease` has joined. If that
+ * scope is `offered`, the question moves further outwards. The first scope in any other state gives the answer.
+ */
+function isOuterScopeClosed(scope: LeaseScope, lease: InternalLease): boolean {
+  const outerScope = findOuterScope(scope.outer, lease);
+  return outerScope !== undefined && isClosedToLeftTasks(outerScope, lease);
 }
 
 /** Finds the innermost scope, from `innermost` on, with a lease that `lease` has joined. */
