@@ -92,6 +92,7 @@ export function waitForAnyLingering(): Promise<unknown> | undefined {
 
 /** Whether a nested call, at any depth, has joined this lease and is still at work. A call that lingers does not count. */
 export function hasBusyNestedCall(lease: InternalLease): boolean {
+  // The count includes the nested calls that linger.
   return lease.hasReentrantCalls && lease.reentrantCalls.count() > (lingeringCalls.get(lease)?.size ?? 0);
 }
 

@@ -52,7 +52,7 @@ export function dropFinishedScopes<S extends Scope>(
   }
 
   // Step 2: shorten the rest of the list in place. Other async contexts share these links, including the promises of an
-  // abandoned Observable, so a follow-up gets no exception here.
+  // abandoned Observable, so even a follow-up must leave abandoned scopes in place.
   for (let scope = first; scope; scope = scope.outer) {
     scope.outer = skipFinished(scope.outer, call);
   }

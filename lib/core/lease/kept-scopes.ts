@@ -70,7 +70,7 @@ export function isHeldBySubscriber(scope: LeaseScope, storeKey: string): boolean
   return keptScopes.get(scope) === 'taken' && findByKey(scope.leases, 'storeKey', storeKey)?.isLive === true;
 }
 
-/** Whether the call of a left task must wait for the key instead of joining this lease. */
+/** A scope is "closed" if the call of a left task must wait for the key, instead of joining this lease of the scope. */
 export function isClosedToLeftTasks(scope: LeaseScope, lease: InternalLease): boolean {
   switch (keptScopes.get(scope)) {
     case undefined:

@@ -83,9 +83,10 @@ export function runAsSeparateCaller<T>(work: () => T): T {
   if (!scopes.getStore() && !getCaller()) return work();
 
   const all = listScopes();
-  // A task that has outlived its lost lease passes that lease on, so that the work fails its fencing check.
-  const innermost = all.find(hasLease);
-  const inherited = all.filter((scope) => !isScopeFinished(scope) || scope === innermost);
+  // The work inherits no finished scope, except this one. It can be finished only if its lease is lost, and the work must
+  // then fail its fencing check.
+  const innermostUnreleased = all.find(hasLease);
+  const inherited = all.filter((scope) => !isScopeFinished(scope) || scope === innermostUnreleased);
   for (const scope of all.filter(isScopeFinished)) freeReleasedLeases(scope);
   return inheritedScopes.run(inherited, () => scopes.run(undefined, work));
 }
@@ -97,6 +98,7 @@ export function runAsSeparateCaller<T>(work: () => T): T {
  * @param only the one scope on which the work does not rely. The default is every enclosing scope
  */
 export function runAsFollowUp<T>(work: () => T, only?: LeaseScope): T {
+  // The scopes of an enclosing follow-up stay in the list.
   const enclosing = listScopes().filter((scope) => !only || scope === only || isFollowUpOf(scope));
   return scopesBeforeFollowUp.run(enclosing.length > 0 ? enclosing : undefined, work);
 }
@@ -109,8 +111,10 @@ export function runAsFollowUp<T>(work: () => T, only?: LeaseScope): T {
  * calls keep throwing LockLostError while the holder hangs, or after the loss has stopped its Observable or stream.
  */
 export function detached<T>(work: () => T): T {
+  // Each line clears one part of the async context, and repeats this call for the parts that remain.
   if (getCaller()) return runWithoutCaller(() => detached(work));
-  return isSeparateCaller() ? inheritedScopes.run(undefined, detached<T>, work) : scopes.run(undefined, work);
+  if (isSeparateCaller()) return inheritedScopes.run(undefined, detached<T>, work);
+  return scopes.run(undefined, work);
 }
 
 /** Returns the innermost scope that the current async context holds. Its leases may already be released or lost. */
