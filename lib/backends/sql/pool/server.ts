@@ -79,6 +79,8 @@ interface TableSpec {
   /** The statement that creates the table; `undefined` if a missing table must not be created. */
   readonly ddl: string | undefined;
   readonly createErrors: CreateTableErrorCodes;
+  /** Replaces the read that fails on a missing table, for a pool that closes a connection after such an error. */
+  readonly isReadable?: () => Promise<boolean>;
 }
 
 /**
@@ -86,11 +88,14 @@ interface TableSpec {
  *
  * @returns whether the table is new
  */
-export async function prepareTable(run: RunSql, { table, column, ddl, createErrors }: TableSpec): Promise<boolean> {
-  const isNew = ddl !== undefined && !(await isReadable(run, table, createErrors));
+export async function prepareTable(run: RunSql, spec: TableSpec): Promise<boolean> {
+  const { table, column, ddl, createErrors, isReadable = () => tryRead(run, table, createErrors) } = spec;
+  const isNew = ddl !== undefined && !(await isReadable());
   // Also for a readable table: PostgreSQL may have found that one in a later schema of the search path.
   const createError = ddl === undefined ? undefined : await tryCreateTable(run, ddl, createErrors);
-  if (ddl === undefined || isNew) await checkReadable(run, table, createError);
+
+  // A table that this role has just created needs no separate read, because `checkWritable` reads it too.
+  if (ddl === undefined || (isNew && createError !== undefined)) await checkReadable(run, table, createError);
   await checkWritable(run, table, column);
   return isNew;
 }
@@ -110,8 +115,11 @@ export async function createMarkTableEarly(
   openedAt: number,
   operationTimeoutMs = OPERATION_TIMEOUT_MS,
 ): Promise<void> {
-  const creating = run(ddl).catch(() => undefined);
   const remainingMs = openedAt + MARK_TABLE_SHARES.opening * operationTimeoutMs - systemClock.mono();
+  // On a distant server, the statement would occupy the only open connection, and delay the first request.
+  if (remainingMs <= 0) return;
+
+  const creating = run(ddl).catch(() => undefined);
   await withTimeout(creating, Math.min(MARK_TABLE_SHARES.statement * operationTimeoutMs, remainingMs));
 }
 
@@ -136,7 +144,7 @@ async function tryCreateTable(
   return undefined;
 }
 
-async function isReadable(run: RunSql, table: string, { missing, forbidden }: CreateTableErrorCodes): Promise<boolean> {
+async function tryRead(run: RunSql, table: string, { missing, forbidden }: CreateTableErrorCodes): Promise<boolean> {
   try {
     await checkReadable(run, table);
     return true;

@@ -176,7 +176,13 @@ export class PostgresDialect implements Dialect {
   async #prepareTable(pool: PostgresPool, table: string, column: string, ddl: string): Promise<boolean> {
     const run = (text: string) => pool.query({ text });
     const createDdl = this.settings.createTable ? ddl : undefined;
-    const isNew = await prepareTable(run, { table, column, ddl: createDdl, createErrors: CREATE_TABLE_ERRORS });
+    const isNew = await prepareTable(run, {
+      table,
+      column,
+      ddl: createDdl,
+      createErrors: CREATE_TABLE_ERRORS,
+      isReadable: () => isTableReadable(pool, table),
+    });
     const hidden = await run(buildHiddenTableQuery(table)).catch((error: unknown) => {
       // A PostgreSQL-compatible server may have no row-level security.
       if (!['permanent', 'unprepared'].includes(diagnosePostgres(error).kind)) throw error;
@@ -235,4 +241,18 @@ function getClientOptions(timeoutMs: number) {
     keepAlive: true,
     keepAliveInitialDelayMillis: KEEP_ALIVE_MS,
   };
+}
+
+/** Asks the catalogue, because a statement that fails would cost its connection. */
+async function isTableReadable(pool: PostgresPool, table: string): Promise<boolean> {
+  const text = `SELECT 1 WHERE has_table_privilege(to_regclass('${table.replaceAll("'", "''")}'), 'SELECT')`;
+
+  try {
+    const { rows } = await pool.query({ text });
+    return rows.length > 0;
+  } catch (error) {
+    // The role may lack access to the schema. The next statements report that.
+    if (!['permanent', 'unprepared'].includes(diagnosePostgres(error).kind)) throw error;
+    return false;
+  }
 }

@@ -1,8 +1,10 @@
 import { type LockModuleOptions, LockService } from 'nestjs-locked';
+import { postgres } from 'nestjs-locked/postgres';
 import { lockTableDdl, markTableDdl, typeorm } from 'nestjs-locked/typeorm';
 import { runCli } from '../../../support/cli/cli-process.js';
 import { LockFile } from '../../../support/fixtures/sqlite-lock-file.js';
 import { boot } from '../../../support/nest/application.js';
+import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
 import { LOCKER } from '../../../support/servers/sql-accounts.js';
 import { type SqlServer, startSqlServer } from '../../../support/servers/sql-server.js';
 
@@ -83,6 +85,20 @@ describe.each(['postgres', 'mariadb'] as const)('createTable on %s, with only sh
   }, 60_000);
 
   if (engine === 'postgres') {
+    it('loses no connection while it looks for a missing table', async () => {
+      const proxy = await TcpProxy.start(server.adminUrl);
+      const backend = postgres({ url: proxy.url, table: 'first', createTable: true });
+      try {
+        backend.setOperationTimeout?.(30_000);
+        await backend.ping!();
+        expect(proxy.acceptedCount).toBe(1);
+      } finally {
+        await backend.close!();
+        await proxy.close();
+      }
+      expect(await hasTable('first_marks')).toBe(true);
+    }, 60_000);
+
     it('creates a lock table in the first schema of the search path, although a later one has its own', async () => {
       await server.createTable(lockTableDdl(engine, 'tenants'), 'tenants');
       await server.administer((query) => query('CREATE SCHEMA tenant'));
