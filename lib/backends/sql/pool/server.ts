@@ -79,8 +79,11 @@ interface TableSpec {
   /** The statement that creates the table; `undefined` if a missing table must not be created. */
   readonly ddl: string | undefined;
   readonly createErrors: CreateTableErrorCodes;
-  /** Replaces the read that fails on a missing table, for a pool that closes a connection after such an error. */
-  readonly isReadable?: () => Promise<boolean>;
+  /**
+   * Replaces the read that fails on a missing table, for a pool that closes a connection after such an error. If it
+   * returns `undefined`, that read decides.
+   */
+  readonly isReadable?: () => Promise<boolean | undefined>;
 }
 
 /**
@@ -89,8 +92,8 @@ interface TableSpec {
  * @returns whether the table is new
  */
 export async function prepareTable(run: RunSql, spec: TableSpec): Promise<boolean> {
-  const { table, column, ddl, createErrors, isReadable = () => tryRead(run, table, createErrors) } = spec;
-  const isNew = ddl !== undefined && !(await isReadable());
+  const { table, column, ddl, createErrors } = spec;
+  const isNew = ddl !== undefined && !(await isReadable(run, spec));
   // Also for a readable table: PostgreSQL may have found that one in a later schema of the search path.
   const createError = ddl === undefined ? undefined : await tryCreateTable(run, ddl, createErrors);
 
@@ -144,7 +147,14 @@ async function tryCreateTable(
   return undefined;
 }
 
-async function tryRead(run: RunSql, table: string, { missing, forbidden }: CreateTableErrorCodes): Promise<boolean> {
+async function isReadable(run: RunSql, spec: TableSpec): Promise<boolean> {
+  const {
+    table,
+    createErrors: { missing, forbidden },
+  } = spec;
+  const answer = await spec.isReadable?.();
+  if (answer !== undefined) return answer;
+
   try {
     await checkReadable(run, table);
     return true;

@@ -244,15 +244,15 @@ function getClientOptions(timeoutMs: number) {
 }
 
 /** Asks the catalogue, because a statement that fails would cost its connection. */
-async function isTableReadable(pool: PostgresPool, table: string): Promise<boolean> {
-  const text = `SELECT 1 WHERE has_table_privilege(to_regclass('${table.replaceAll("'", "''")}'), 'SELECT')`;
+async function isTableReadable(pool: PostgresPool, table: string): Promise<boolean | undefined> {
+  const text = `SELECT 1 WHERE has_any_column_privilege(to_regclass('${table.replaceAll("'", "''")}'), 'SELECT')`;
 
   try {
     const { rows } = await pool.query({ text });
     return rows.length > 0;
   } catch (error) {
-    // The role may lack access to the schema. The next statements report that.
+    // The role may lack access to the schema, or a PostgreSQL-compatible server may lack these functions.
     if (!['permanent', 'unprepared'].includes(diagnosePostgres(error).kind)) throw error;
-    return false;
+    return undefined;
   }
 }

@@ -26,6 +26,14 @@ it.each([true, false])('prepares a table with five statements (it exists: %s)', 
   expect(statements.map((text) => text.split(' ')[0])).toEqual(['SELECT', 'CREATE', 'INSERT', 'UPDATE', 'DELETE']);
 });
 
+it('reads the table if the catalogue cannot tell whether it exists', async () => {
+  const { run } = createServer(true);
+  const createErrors = { missing: ['MISSING'], forbidden: [], existing: [] };
+  const isReadable = async (): Promise<undefined> => undefined;
+
+  expect(await prepareTable(run, { table: 'locks', column: 'owner', ddl: DDL, createErrors, isReadable })).toBe(false);
+});
+
 it.each([
   ['creates the marks table if the opening has time left', 0, [DDL]],
   ['leaves the marks table to its first use if the opening was slow', 60_000, []],
