@@ -68,12 +68,10 @@ export class LockExplorer implements OnModuleInit {
    * @throws LockUsageError if an instance cannot be bound
    */
   prepare(): void {
-    const instances = this.#getWrappers()
-      .map(({ instance }): unknown => instance)
-      .filter((instance) => !this.#prepared.has(instance));
+    const instances = this.#getWrappers().map(({ instance }): unknown => instance);
 
     separateEventHandlers(this.discovery, this.#prepared);
-    this.transactions.discover(instances);
+    this.transactions.discover(instances.filter((instance) => !this.#prepared.has(instance)));
     for (const instance of instances) this.#prepared.add(instance);
 
     // If several LockModules have different default Lockers, the right one for an instance is ambiguous.
