@@ -9,7 +9,7 @@
  * These calls must know which leases the code around them holds. This file keeps that in the async context.
  *
  * A "scope" has the leases of one locked call, and a link to the scope of the call around it. Code that starts inside the
- * call "holds" this list of scopes, even in a timer that fires after the release. Three functions run code differently:
+ * call "holds" this list of scopes, even in a timer that fires after the release. Three functions change that:
  *
  * | function              | used for                      | `currentLease()` | a call on the same key                   |
  * | --------------------- | ----------------------------- | ---------------- | ---------------------------------------- |
