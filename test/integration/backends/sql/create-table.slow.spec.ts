@@ -90,7 +90,7 @@ describe.each(['postgres', 'mariadb'] as const)('createTable on %s, with only sh
       const backend = postgres({ url: proxy.url, table: 'first', createTable: true });
       try {
         backend.setOperationTimeout?.(30_000);
-        await backend.ping!();
+        await backend.ping();
         expect(proxy.acceptedCount).toBe(1);
       } finally {
         await backend.close!();
