@@ -8,6 +8,7 @@ import { ScheduleModule } from '@nestjs/schedule';
 import { LockBackendError, Locked, LockModule, LockService, memory } from 'nestjs-locked';
 import { Gate } from '../../support/gate.js';
 import { getResultOrCode } from '../../support/nest/application.js';
+import { IS_NESTJS_10 } from '../../support/nestjs-version.js';
 
 const OPTIONS = { backend: 'memory:', isGlobal: false };
 
@@ -180,5 +181,6 @@ it("binds a factory's instance in a module that an earlier onModuleInit() has lo
   const { app } = await start(host, LockModule.forRoot({ backend: 'memory:' }));
   const result = await getResultOrCode(() => app.get(Host).plugin!.run());
   await app.close();
-  expect(result).toBe('ran');
+  // NestJS 10 calls the hook of LockModule first, and a module that is loaded after that hook is not scanned.
+  expect(result).toBe(IS_NESTJS_10 ? 'LOCK_NOT_BOUND' : 'ran');
 });
