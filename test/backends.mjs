@@ -6,13 +6,19 @@
  * @property {string[]} args the arguments with which Jest selects them
  */
 
+/** What these runs select of test/versions.mjs. The other clients and brokers are large, and no spec here uses them. */
+export const BACKEND_VERSIONS = 'better-sqlite3';
+
+/** These folders test features that are built on a lock, and not the backend itself. */
+const FEATURE_FOLDERS = 'test/faults/(fencing|lost-lease|messages|samples|fleet)/';
+
 /**
  * Selects the specs in a backend's folder, and the tests that name the backend in the specs that all backends share.
  *
  * @returns {Selection[]}
  */
 function selectFaultSpecs(folder, name) {
-  const byName = ['-t', name, `--testPathIgnorePatterns=${folder}`];
+  const byName = ['-t', name, `--testPathIgnorePatterns=${folder}|${FEATURE_FOLDERS}`];
   return [
     { project: 'faults', args: [folder] },
     { project: 'timing', args: [folder] },
@@ -33,7 +39,7 @@ export const BACKEND_SPECS = {
   postgres: selectFaultSpecs('/sql/', 'postgres'),
   mariadb: MARIADB,
   // One backend serves both databases, and its fault specs use MariaDB.
-  mysql: [...MARIADB, { project: 'mysql', args: [] }],
+  mysql: [...MARIADB, { project: 'tools', args: ['[.]mysql[.]spec'] }],
   sqlite: selectFaultSpecs('/sqlite/', 'sqlite'),
   zookeeper: selectFaultSpecs('/zookeeper/', 'zookeeper'),
   mongodb: [MONGODB],

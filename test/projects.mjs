@@ -1,16 +1,15 @@
 // The test projects. The path of a spec selects its project: the tag in `<name>.<tag>.spec.ts`, or else the innermost of
 // the folders below. A spec fails on every machine if it starts something that its project does not declare.
+// Add a project only for specs that have their own download or must run serially.
 
 /**
  * @typedef {object} Project
  * @property {'test' | 'test:slow' | 'test:faults' | 'test:extras'} command the npm script that runs it, besides `test:all`
- * @property {string[]} [folders] a project without folders has the specs whose tag is its name
- * @property {string[]} [servers] servers that its specs only connect to: a URL, a local program or Docker will do
+ * @property {string[]} [tags]
+ * @property {string[]} [folders]
  * @property {string[]} [needs] local programs, downloads and folders of `tools/`. Its specs may kill these servers
- * @property {string[]} [fullRunNeeds] what the additional cases of a full run need
  * @property {string[]} [versions] the entries of test/versions.mjs that its specs use if a run selects them
  * @property {'always' | 'in a full run'} [serial] when its specs must run one at a time, beside no other spec
- * @property {boolean} [skipsBuild] whether its specs do without `dist`
  */
 
 const SQL = ['postgres', 'mariadb'];
@@ -20,73 +19,83 @@ const FOREIGN_CLIENTS = ['redis-py', 'kazoo', 'curator'];
 const PRISMA = ['tools/prisma', 'tools/prisma-6'];
 const CLIENTS = ['mikro-orm-7', 'mikro-orm-7.1', 'prisma-7', 'prisma-6', 'other-drivers', 'mysql'];
 
+/**
+ * The servers that a spec of `npm test` connects to, by its tag. A URL, a local program or Docker will do. In a full run,
+ * such a spec has additional cases, which may control any of these servers.
+ *
+ * @type {Record<string, string[]>}
+ */
+export const SERVERS_BY_TAG = { redis: ['redis'], postgres: ['postgres'], sql: SQL };
+
 /** @satisfies {Record<string, Project>} */
 export const PROJECTS = {
-  unit: { command: 'test', folders: ['test/unit', 'test/mutation'], skipsBuild: true },
-  integration: { command: 'test', folders: ['test/integration', 'sample-app'] },
-  redis: { command: 'test', servers: ['redis'], fullRunNeeds: ['redis'] },
-  postgres: { command: 'test', servers: ['postgres'], fullRunNeeds: SQL, versions: CLIENTS },
-  sql: { command: 'test', servers: SQL, fullRunNeeds: SQL, versions: CLIENTS },
+  main: {
+    command: 'test',
+    tags: Object.keys(SERVERS_BY_TAG),
+    folders: ['test/unit', 'test/mutation', 'test/integration', 'sample-app'],
+    versions: CLIENTS,
+  },
 
   slow: {
     command: 'test:slow',
+    tags: ['slow'],
     needs: [...BACKENDS, 'pgbouncer', 'pgpool', 'twemproxy', 'faketime', 'python'],
     versions: CLIENTS,
   },
   package: {
     command: 'test:slow',
-    folders: ['test/package'],
-    needs: ['redis', 'postgres', 'twemproxy', 'node-24', 'tools/checks'],
+    folders: ['test/package', 'test/e2e'],
+    needs: ['redis', ...SQL, 'twemproxy', 'node-24', 'tools/checks'],
+    serial: 'in a full run',
   },
-  e2e: { command: 'test:slow', folders: ['test/e2e'], needs: ['redis', ...SQL], serial: 'in a full run' },
 
   faults: {
     command: 'test:faults',
     folders: ['test/faults'],
-    needs: [...BACKENDS, ...FOREIGN_CLIENTS, 'pgbouncer', 'gcc', 'python', 'node-24'],
-  },
-  transactions: {
-    command: 'test:faults',
-    folders: ['test/faults/fencing', 'test/faults/lost-lease'],
-    needs: BACKENDS,
-    versions: CLIENTS,
-  },
-  messages: {
-    command: 'test:faults',
-    folders: ['test/faults/messages'],
-    needs: ['redis', 'rabbitmq', 'nats', 'mosquitto'],
-    versions: ['kafka', 'rabbitmq-4'],
-  },
-  samples: {
-    command: 'test:faults',
-    folders: ['test/faults/samples', 'test/faults/fleet'],
-    needs: BACKENDS,
-    serial: 'in a full run',
+    needs: [...BACKENDS, ...FOREIGN_CLIENTS, 'rabbitmq', 'nats', 'mosquitto', 'pgbouncer', 'gcc', 'python', 'node-24'],
+    versions: [...CLIENTS, 'kafka', 'rabbitmq-4'],
   },
   harness: {
     command: 'test:faults',
-    folders: ['test/faults/harness'],
+    folders: ['test/faults/harness', 'test/faults/samples', 'test/faults/fleet'],
     needs: [...BACKENDS, 'faketime'],
     serial: 'in a full run',
   },
   timing: {
     command: 'test:faults',
+    tags: ['timing'],
     needs: [...BACKENDS, ...FOREIGN_CLIENTS, 'pgbouncer', 'tools/checks'],
     serial: 'always',
   },
 
-  prisma: { command: 'test:extras', needs: ['redis', ...SQL, ...PRISMA, 'tools/prisma-8'], versions: CLIENTS },
-  tools: {
+  prisma: {
     command: 'test:extras',
-    needs: [...SQL, 'node-24', 'tools/clients', 'tools/mikro-orm-7.1', 'tools/typeorm-0.3', ...PRISMA],
+    tags: ['prisma'],
+    needs: ['redis', ...SQL, ...PRISMA, 'tools/prisma-8'],
     versions: CLIENTS,
   },
-  mysql: { command: 'test:extras', needs: ['mysql'] },
-  kafka: { command: 'test:extras', servers: ['redis'], needs: ['kafka'] },
-  mongodb: { command: 'test:extras', needs: ['mongodb', ...BACKENDS, 'gcc', 'faketime'], serial: 'always' },
-  cassandra: { command: 'test:extras', needs: ['cassandra', ...BACKENDS, 'gcc', 'faketime'], serial: 'always' },
+  tools: {
+    command: 'test:extras',
+    tags: ['tools', 'mysql'],
+    needs: [...SQL, 'mysql', 'node-24', 'tools/clients', 'tools/mikro-orm-7.1', 'tools/typeorm-0.3', ...PRISMA],
+    versions: CLIENTS,
+  },
+  kafka: { command: 'test:extras', tags: ['kafka'], needs: ['kafka', 'redis'] },
+  mongodb: {
+    command: 'test:extras',
+    tags: ['mongodb'],
+    needs: ['mongodb', ...BACKENDS, 'gcc', 'faketime'],
+    serial: 'always',
+  },
+  cassandra: {
+    command: 'test:extras',
+    tags: ['cassandra'],
+    needs: ['cassandra', ...BACKENDS, 'gcc', 'faketime'],
+    serial: 'always',
+  },
   extras: {
     command: 'test:extras',
+    tags: ['extras'],
     needs: [
       ...BACKENDS,
       ...FOREIGN_CLIENTS,

@@ -10,7 +10,7 @@
  * @property {number} [node] the oldest version of Node on which Jest can load it
  * @property {Record<string, number | string>} [packages] major or minor versions that replace or add to those of package.json, in a temporary copy
  * @property {boolean} [keepsOtherPackages] whether the NestJS packages that `packages` does not list keep their version
- * @property {string} [project] a project that tests it even if it is not selected
+ * @property {string} [tag] the tag of the specs that test it even if it is not selected
  * @property {string[]} [specs] the paths that `--only` runs, as regular expressions
  * @property {string} [tests] a regular expression for the names of its tests, if those specs also test other clients
  */
@@ -127,10 +127,10 @@ export const VERSIONS = {
     specs: ['clients/mikro-orm/branches'],
   },
 
-  'prisma-8': { title: 'Prisma 8', project: 'prisma' },
-  'prisma-7': { title: 'Prisma 7', needs: ['tools/prisma'], project: 'prisma' },
-  'prisma-6': { title: 'Prisma 6', needs: ['tools/prisma-6'], project: 'prisma' },
-  'typeorm-0.3': { title: 'TypeORM 0.3', project: 'tools' },
+  'prisma-8': { title: 'Prisma 8', tag: 'prisma' },
+  'prisma-7': { title: 'Prisma 7', needs: ['tools/prisma'], tag: 'prisma' },
+  'prisma-6': { title: 'Prisma 6', needs: ['tools/prisma-6'], tag: 'prisma' },
+  'typeorm-0.3': { title: 'TypeORM 0.3', tag: 'tools' },
   /** `mariadb` with Knex and Sequelize, postgres.js with Kysely, and an unsafe version of Kysely. */
   'other-drivers': { title: 'the other drivers of the clients', needs: ['tools/clients'] },
   /** The npm scripts provide it, but `npx jest` does not. */
@@ -140,6 +140,6 @@ export const VERSIONS = {
   mariadb: { title: 'the clients on MariaDB', group: 'database', isDefault: true },
   mysql: { title: 'the clients on MySQL', group: 'database', needs: ['mysql'] },
 
-  kafka: { title: 'Kafka', needs: ['kafka'], project: 'kafka' },
+  kafka: { title: 'Kafka', needs: ['kafka'], tag: 'kafka' },
   'rabbitmq-4': { title: 'RabbitMQ 4', needs: ['rabbitmq-4'] },
 };

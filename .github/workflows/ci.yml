@@ -64,8 +64,8 @@ jobs:
           - --only mikro-orm-7 --with postgres,mariadb,mysql
           - --only mikro-orm-7.1 --with postgres
           - --slow --with prisma-7,prisma-6,other-drivers,better-sqlite3,postgres,mariadb,mysql
-          - --faults --project transactions --with prisma-7,prisma-6,other-drivers,postgres,mariadb,mysql
-          - --faults --project messages --with kafka,rabbitmq-4
+          - --faults --project faults --with prisma-7,prisma-6,other-drivers,postgres,mariadb,mysql /fencing/ /lost-lease/
+          - --faults --project faults --with kafka,rabbitmq-4 /messages/
           - --extras --project prisma --with mysql
     container:
       image: node:24-bookworm
@@ -84,7 +84,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        project: [prisma, tools, mysql, kafka, mongodb, cassandra, extras]
+        project: [prisma, tools, kafka, mongodb, cassandra, extras]
     container:
       image: node:24-bookworm
       options: --init --shm-size=6g

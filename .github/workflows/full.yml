@@ -54,28 +54,7 @@ jobs:
       fail-fast: false
       matrix:
         node: ${{ fromJSON(inputs.nodes || '[20, 22, 24, 26]') }}
-        project:
-          - unit
-          - integration
-          - redis
-          - postgres
-          - sql
-          - slow
-          - package
-          - e2e
-          - faults
-          - transactions
-          - messages
-          - samples
-          - harness
-          - timing
-          - prisma
-          - tools
-          - mysql
-          - kafka
-          - mongodb
-          - cassandra
-          - extras
+        project: [main, slow, package, faults, harness, timing, prisma, tools, kafka, mongodb, cassandra, extras]
     container:
       image: node:${{ matrix.node }}-bookworm
       options: --init --shm-size=6g

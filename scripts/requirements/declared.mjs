@@ -2,7 +2,7 @@ import { toServerName } from '../../test/support/servers/assert-declared.mjs';
 import { listPackages } from './inspect.mjs';
 
 /**
- * Returns the names that `assertDeclared()` accepts in a project with these requirements.
+ * Returns the names that `assertDeclared()` accepts in a spec with these requirements.
  *
  * @param {{ name: string, isReplaceable: boolean }[]} requirements
  */

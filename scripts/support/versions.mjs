@@ -45,12 +45,13 @@ export function findUninstalled(names) {
   return names.find((name) => !Object.entries(VERSIONS[name].packages ?? {}).every(isInstalled));
 }
 
-/** Returns the versions that a run of these projects has tested. One that has no `needs` runs only in its own project. */
-export function listTested(selected, projects) {
+/** Returns the versions that a run of these specs has tested. One with a `tag` and no `needs` runs only in that tag's specs. */
+export function listTested(selected, specs) {
   return VERSION_NAMES.filter((name) => {
-    const { project, needs } = VERSIONS[name];
-    if (project !== undefined && needs === undefined) return projects.includes(project);
-    return selected.includes(name) || projects.includes(project);
+    const { tag, needs } = VERSIONS[name];
+    if (tag === undefined) return selected.includes(name);
+    const hasTagRun = specs.some((spec) => spec.endsWith(`.${tag}.spec.ts`));
+    return hasTagRun || (needs !== undefined && selected.includes(name));
   });
 }
 

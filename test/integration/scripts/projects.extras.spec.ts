@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
 import { DEPENDENT_SPECS } from '../../../scripts/support/newest-packages.mjs';
-import { findProject, listProjects, PROJECT_NAMES } from '../../../scripts/support/projects.mjs';
+import { findProject, listProjects, listSpecsOf, PROJECT_NAMES } from '../../../scripts/support/projects.mjs';
 import { readTestOptions } from '../../../scripts/support/test-options.mjs';
 import { listTested, selectVersions, VERSION_NAMES } from '../../../scripts/support/versions.mjs';
 import { runNode } from '../../support/processes/run-node.js';
@@ -56,5 +56,5 @@ it('newest.yml has a job for each group of specs that test:newest runs', () => {
 it('ci.yml has a job for every version', () => {
   const selections = readMatrix('ci.yml', 'arguments').map((line) => readTestOptions(line.split(' '), {}).selection);
   const selected = selections.flatMap((selection) => selectVersions(selection, 24));
-  expect(listTested(selected, readMatrix('ci.yml', 'project'))).toEqual(VERSION_NAMES);
+  expect(listTested(selected, listSpecsOf(readMatrix('ci.yml', 'project')))).toEqual(VERSION_NAMES);
 });

@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { adviseOn, listNames } from '../../../scripts/requirements/advice.mjs';
 import { planRequirements, provide } from '../../../scripts/requirements/provide.mjs';
 import { buildForTests } from '../../../scripts/support/build.mjs';
-import { listRequirements, PROJECTS } from '../../../scripts/support/projects.mjs';
+import { findProject, listRequirements } from '../../../scripts/support/projects.mjs';
 import { ScriptError } from '../../../scripts/support/script.mjs';
 import { findUninstalled, selectVersions } from '../../../scripts/support/versions.mjs';
-import { selectedProjects } from './sequencer.mjs';
+import { selectedSpecs } from './sequencer.mjs';
 
 /**
  * Jest needs the first flag to load ES modules. The last one makes garbage collection less frequent. They are not in NODE_OPTIONS,
@@ -25,15 +25,19 @@ export default async function globalSetup(config) {
   try {
     assertVersionsInstalled();
     // With another sequencer, the selection is unknown.
-    if (selectedProjects && !IS_NESTED) await installRequirements();
+    if (selectedSpecs && !IS_NESTED) await installRequirements();
   } catch (error) {
     if (!(error instanceof ScriptError)) throw error;
     // Jest would add a stack trace to the message.
     console.error(error.message);
     process.exit(error.exitCode);
   }
-  const needsBuild = selectedProjects?.some((name) => !PROJECTS[name].skipsBuild) ?? true;
+  const needsBuild = selectedSpecs?.some(mayUseBuild) ?? true;
   if (needsBuild && !process.env.LOCKED_SKIP_BUILD) await buildForTests();
+}
+
+function mayUseBuild(spec) {
+  return findProject(spec) !== 'main' || !/^test\/(unit|mutation)\//.test(spec);
 }
 
 function assertVersionsInstalled() {
@@ -43,7 +47,7 @@ function assertVersionsInstalled() {
 
 /** A selected spec may need only a part of what its project declares, so it is the spec that fails without that part. */
 async function installRequirements() {
-  const plan = planRequirements(listRequirements(selectedProjects, process.env));
+  const plan = planRequirements(listRequirements(selectedSpecs, process.env));
   if (plan.unavailable.length > 0) {
     const problem = `This machine lacks ${listNames(plan.unavailable)}. A spec that needs one of them will fail. To get them:`;
     console.error(['', problem, ...adviseOn(plan.unavailable)].join('\n'));

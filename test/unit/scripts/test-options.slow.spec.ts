@@ -19,6 +19,7 @@ describe('the arguments of npm test', () => {
     ],
     ['--all --node 26', { node: '26', rest: ['--all'], command: 'test:all', jestArgs: [] }],
     ['--all', { selection: 'all' }],
+    ['--all --backend sqlite', { selection: 'better-sqlite3' }],
     ['--all --with prisma-6', { selection: 'prisma-6', selectsSpecs: false }],
     ['--only mikro-orm-7 --with postgres', { selection: 'mikro-orm-7,postgres', filtersByName: true }],
     ['--only nestjs-11 http', { selection: 'nestjs-11', jestArgs: ['http'] }],
@@ -31,9 +32,9 @@ describe('the arguments of npm test', () => {
     ['--node', /--node needs a version, such as 24/],
     ['--node latest', /--node needs a version, such as 24/],
     ['--node ../24', /--node needs a version, such as 24/],
-    ['--project', /one of these names: unit, integration, redis/],
-    ['--slow --project unit', /one of these names: slow, package, e2e\./],
-    ['--project unit --project redis', /only once/],
+    ['--project', /one of these names: main\./],
+    ['--slow --project main', /one of these names: slow, package\./],
+    ['--project main --project slow', /only once/],
     ['--with', /--with needs a version/],
     ['--only postgres', /--only needs one of these names: nestjs-12\.7, nestjs-11, /],
     ['--all --backend zookeper', /--backend needs one of these names: redis, postgres, /],
@@ -54,9 +55,9 @@ describe('the Jest runs of a command', () => {
   }
 
   it.each([
-    ['--slow --maxWorkers=2', ['--maxWorkers=2 in slow package e2e']],
-    ['--slow knex', ['knex in slow package e2e']],
-    ['--project redis', ['in redis']],
+    ['--slow --maxWorkers=2', ['--maxWorkers=2 in slow package']],
+    ['--slow knex', ['knex in slow package']],
+    ['--project main', ['in main']],
     ['--faults --project harness', ['in harness']],
     ['--all --project harness -t redis', ['-t redis --maxWorkers=1 in harness']],
     ['--faults --project timing -w 3', ['--maxWorkers=1 in timing']],
@@ -79,13 +80,14 @@ describe('the Jest runs of a command', () => {
   });
 
   it("select a backend's specs by folder, and its tests in the other specs by name", () => {
+    const ignored = '/zookeeper/|test/faults/(fencing|lost-lease|messages|samples|fleet)/';
     expect(plan('--all --backend zookeeper -w 2')).toEqual([
       '/zookeeper/ -w 2 in faults',
       '/zookeeper/ --maxWorkers=1 in timing',
       '/zookeeper/ /maintenance/ --maxWorkers=1 in extras',
-      '-t zookeeper --testPathIgnorePatterns=/zookeeper/ -w 2 in faults',
-      '-t zookeeper --testPathIgnorePatterns=/zookeeper/ --maxWorkers=1 in timing',
-      '-t zookeeper --testPathIgnorePatterns=/zookeeper/ --maxWorkers=1 in harness',
+      `-t zookeeper --testPathIgnorePatterns=${ignored} -w 2 in faults`,
+      `-t zookeeper --testPathIgnorePatterns=${ignored} --maxWorkers=1 in timing`,
+      `-t zookeeper --testPathIgnorePatterns=${ignored} --maxWorkers=1 in harness`,
     ]);
   });
 
@@ -96,6 +98,6 @@ describe('the Jest runs of a command', () => {
   });
 
   it('look in every project for a spec that npm test is given', () => {
-    expect(plan('sqlite')).toEqual([expect.stringMatching(/^sqlite in unit .* faults .* mongodb /)]);
+    expect(plan('sqlite')).toEqual([expect.stringMatching(/^sqlite in main .* faults .* mongodb /)]);
   });
 });

@@ -29,9 +29,9 @@ describe('the versions of a run', () => {
     expect(selectVersions('all', 24)).toContain('mikro-orm-7');
   });
 
-  it('include those of a project only if it has run', () => {
-    expect(listTested([], ['prisma'])).toEqual(['prisma-8', 'prisma-7', 'prisma-6']);
-    expect(listTested(['typeorm-0.3', 'prisma-6'], ['slow'])).toEqual(['prisma-6']);
+  it('include those of a tag only if one of its specs has run', () => {
+    expect(listTested([], ['rules.prisma.spec.ts'])).toEqual(['prisma-8', 'prisma-7', 'prisma-6']);
+    expect(listTested(['typeorm-0.3', 'prisma-6'], ['site.extras.spec.ts'])).toEqual(['prisma-6']);
   });
 
   it('are named in the summary if no stage has tested them', () => {
