@@ -24,16 +24,6 @@ export function findMemberParameters(
   name: string | symbol,
   isStatic: boolean,
 ): Parameter[] | undefined {
-  return findMember(tokens, name, isStatic)?.parameters;
-}
-
-/** Returns the index of a member's last token, which is the closing brace of a method. */
-export function findMemberEnd(tokens: readonly Token[], name: string | symbol, isStatic: boolean): number | undefined {
-  const member = findMember(tokens, name, isStatic);
-  return member === undefined ? undefined : member.next - 1;
-}
-
-function findMember(tokens: readonly Token[], name: string | symbol, isStatic: boolean): Member | undefined {
   if (tokens[0]?.text !== 'class') return undefined;
   const end = tokens.length - 1;
   // The `extends` expression may also contain braces. The class body is the pair that closes at the last token.
@@ -47,7 +37,7 @@ function findMember(tokens: readonly Token[], name: string | symbol, isStatic: b
     index = member.next;
   }
 
-  return found;
+  return found?.parameters;
 }
 
 function readMember(tokens: readonly Token[], from: number, end: number): Member | undefined {

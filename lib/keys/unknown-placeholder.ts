@@ -3,6 +3,9 @@ import type { Parameter } from './parameter.reader.js';
 import { findRenamedParameters, removeSuffix } from './renamed-parameter.js';
 import { formatPlaceholder, type Placeholder } from './template.parser.js';
 
+const TARGET_HINT =
+  'A compiler `target` below ES2018 can hide the parameters of an async method. If yours is lower, raise it, also for tests.';
+
 interface MethodSignature {
   /** `undefined` if the parameters could not be read from the source code. */
   readonly parameters: readonly Parameter[] | undefined;
@@ -30,6 +33,9 @@ export function describeUnknownPlaceholder(placeholder: Placeholder, signature: 
   const bundlerHint = `A bundler may have renamed the parameter. ${workaround}`;
   if (findRenamedParameters(parameters, name).length > 1) return `${problem} ${bundlerHint}`;
 
+  // A build with another target would not have such a name, so never suggest it.
+  if (parameters.some(isCompilerName)) return `${problem} ${TARGET_HINT}`;
+
   const hints: string[] = [];
   const isMinified = name.length > 1 && looksMinified(parameters);
   // A minified name can change with every build, so never suggest one.
@@ -44,19 +50,10 @@ export function describeUnknownPlaceholder(placeholder: Placeholder, signature: 
     hints.push(
       `A destructured parameter has no name. Use its position, such as ${example}, or name it with @LockKey().`,
     );
-  } else if (parameters.length === 0) hints.push('Add the parameter, or remove the placeholder.');
+  } else if (parameters.length === 0) hints.push('Add the parameter, or remove the placeholder.', TARGET_HINT);
   else if (suggestion === undefined) hints.push('Use one of these names.', bundlerHint);
   else if (parameters.some(({ name: other = '' }) => removeSuffix(other) !== other)) hints.push(bundlerHint);
   return `${problem} ${hints.join(' ')}`;
-}
-
-/** Like {@link describeUnknownPlaceholder}, for a parameter that a compiler has moved out of the method's signature. */
-export function describeMovedParameter({ name, text }: Placeholder, parameter: Parameter): string {
-  const problem = `has ${text}, but the compiler has hidden that parameter. Set the compiler option \`target\` to ES2018 or later, also for tests.`;
-  // On a rest parameter, @LockKey() names only the first element. esbuild emits invalid code for it with such a target.
-  return parameter.rest
-    ? problem
-    : `${problem} With tsc or SWC, you can instead mark the parameter with @LockKey('${name}').`;
 }
 
 function describeThisPlaceholder({ path, text }: Placeholder): string {
@@ -73,6 +70,11 @@ function describeParameters(parameters: readonly Parameter[], lockKeyNames: read
   const names = parameters.map(({ name, rest }) => (rest ? '...' : '') + (name ?? '{}'));
   const aliases = lockKeyNames.length === 0 ? '' : ` and the @LockKey names are (${lockKeyNames.join(', ')})`;
   return `the parameters are (${names.join(', ')})${aliases}`;
+}
+
+/** For a low target, TypeScript renames `id` to `id_1`, and SWC to `_0`. */
+function isCompilerName({ name = '' }: Parameter): boolean {
+  return /_\d+$/.test(name);
 }
 
 /** Minifiers give parameters single-character names. */

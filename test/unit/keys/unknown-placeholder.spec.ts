@@ -92,6 +92,6 @@ describe('the error for a placeholder that matches no parameter', () => {
   });
 
   it('reports a method without parameters', () => {
-    expect(getMessage('<seat>', '')).toMatch(/has no parameters\. Add the parameter, or remove the placeholder\.$/);
+    expect(getMessage('<seat>', '')).toContain('has no parameters. Add the parameter, or remove the placeholder.');
   });
 });
