@@ -1,12 +1,23 @@
 import { LockOptionsError } from './contract/errors.js';
+import type { Settings } from './contract/options.js';
 import type { CallList } from './call/call-list.js';
 import type { LockerContext } from './lease/context.js';
+import type { Lease } from './lease/lease.js';
+import type { LeaseSet } from './lease/lease-set.js';
 import type { KeyQueueRegistry } from './queue/key-queue-registry.js';
 import type { RecipeRegistry } from './recipes/recipe-registry.js';
+import type { Work } from './using.types.js';
 
-/** The internals of a Locker that shutdown, metrics, traces and health checks use. They are not part of its public API. */
+/** The internals of a Locker that decorators, shutdown, monitoring and the fakes use. They are not part of its public API. */
 export interface LockerProbe {
   readonly context: LockerContext;
+  readonly defaults: Settings;
+  /** Runs every locked call that has a callback. The fakes wrap it. */
+  readonly run: (
+    keys: string | readonly string[],
+    settings: Settings,
+    work: Work<Lease | LeaseSet, unknown>,
+  ) => Promise<unknown>;
   readonly calls: Pick<CallList, 'finishRunning'>;
   readonly queues: Pick<KeyQueueRegistry, 'values' | 'explainExpiry' | 'waitsForBusyKey'>;
   readonly recipes: Pick<RecipeRegistry, 'listJobs' | 'hasSteppedDown'>;

@@ -22,6 +22,7 @@ import type { Output } from '../output/output.js';
 import { runUnderLease } from '../run/run-under-lease.js';
 import { SignalRelay } from '../run/signal-relay.js';
 import { Target } from '../target.js';
+import { prepareSettings } from '../../core/prepared-calls.js';
 
 /** A shorter lease leaves less than 100 ms to kill the command before the key can be granted again. */
 const MIN_LEASE_MS = 1_000;
@@ -97,7 +98,7 @@ export const run: Command = {
 
       try {
         signals.assertNotInterrupted();
-        const command = { program, args: programArgs, leaseMs: locker.prepare({ lease }).leaseMs };
+        const command = { program, args: programArgs, leaseMs: prepareSettings(locker, { lease }).leaseMs };
         return await stderr.deferDuring(() => runUnderLease(command, held, signals));
       } finally {
         await release(held, stderr);

@@ -2,8 +2,9 @@ import type { Settings } from '../contract/options.js';
 import type { ObservedCall } from '../diagnostics/observed-call.js';
 import type { Caller, CallerLease, OwnLease } from '../lease/caller.js';
 import type { LockerContext } from '../lease/context.js';
-import { isHeldBySubscriber, isLeftTask } from '../lease/kept-scopes.js';
+import { isKept, isLeftTask } from '../lease/kept-scopes.js';
 import { getInheritedScopes, getLeaseScope, type LeaseScope } from '../lease/lease-scope.js';
+import { findByKey } from '../lease/lease-set.js';
 import type { InternalLease } from '../lease/internal-lease.js';
 import type { Fifo, FifoEntry } from '../util/fifo.js';
 
@@ -89,7 +90,7 @@ export class Call implements Caller, FifoEntry<Call> {
   waitsForOwnObservable(storeKey: string): boolean {
     const scopes = [...(this.#inherited ?? [])];
     for (let scope = this.held; scope; scope = scope.outer) scopes.push(scope);
-    return scopes.some((scope) => isHeldBySubscriber(scope, storeKey));
+    return scopes.some((scope) => isKept(scope) && findByKey(scope.leases, 'storeKey', storeKey)?.isLive);
   }
 
   getHeldKeys(): string[] {

@@ -8,8 +8,8 @@
  * holds. An application avoids that delay by taking the two keys in the same order in both places. With `wait: 0`, the
  * handler joins immediately, even if it has `onBusy`.
  *
- * A handler never joins a lease that the publisher's Observable has taken, because it would then run between the method's
- * checks and the Observable's writes. It gets a second `wait` instead.
+ * A handler never joins a lease once its publisher has returned an Observable, because it would then run between the
+ * method's checks and the Observable's writes. It gets a second `wait` instead.
  *
  * Until a handler has its own lock, `currentLease()` returns the publisher's lease, as long as that is not released.
  */

@@ -13,7 +13,6 @@
  */
 
 import { setImmediate } from 'node:timers/promises';
-import { hasJoinedKeptLease } from '../lease/kept-scopes.js';
 import { getLeaseScope, listScopes } from '../lease/lease-scope.js';
 import type { InternalLease } from '../lease/internal-lease.js';
 import { describeCaller } from '../operations/describe-lock.js';
@@ -50,8 +49,6 @@ export class UnawaitedJoinDetector {
     // Readers may overlap.
     const joined = leases.find((lease) => lease.isReentrant && !lease.isReadLock);
     if (!joined || joined.settings.reentrant) return result;
-    // The holder has returned, and its Observable waits for this call.
-    if (joined.call.isFromLeftTask && hasJoinedKeptLease(joined)) return result;
     const method = joined.settings.method ?? Function.prototype.toString.call(callback);
     this.#subscriberJoins.check(joined, method);
 

@@ -60,18 +60,14 @@ const OPTION_PARSERS: Readonly<Record<keyof UsingOptions | keyof UnavailableOpti
   },
 };
 
-/** Settings from {@link prepareForReuse}, which need no further validation. */
-const prepared = new WeakSet<object>();
-
 /**
- * Validates `options` and merges them over `defaults`. Settings from {@link prepareForReuse} are returned unchanged.
+ * Validates `options` and merges them over `defaults`.
  *
  * @throws LockOptionsError if an option is unknown or invalid
  */
 export function prepare(options: unknown, defaults: Settings = DEFAULT_SETTINGS): Settings {
   if (options === undefined) return defaults;
   assertObject('options', options);
-  if (prepared.has(options)) return options as Settings;
   const parsed = parseOptions(options, OPTION_PARSERS);
   if (parsed === undefined) return defaults;
 
@@ -88,17 +84,6 @@ export function prepare(options: unknown, defaults: Settings = DEFAULT_SETTINGS)
     throw new LockOptionsError('minHold', 'must not be longer than `maxHold`.');
   }
 
-  return settings;
-}
-
-/**
- * Like {@link prepare}, but the result can be passed as options again. Tracking the result is too slow to do on every
- * call.
- */
-export function prepareForReuse(options: unknown, defaults: Settings): Settings {
-  // The caller gets a copy, so it cannot change the defaults.
-  const settings = prepare(options, { ...defaults });
-  prepared.add(settings);
   return settings;
 }
 

@@ -1,5 +1,5 @@
 import type { InternalLease } from './internal-lease.js';
-import { isClosedToLeftTasks, isKept } from './kept-scopes.js';
+import { isKept } from './kept-scopes.js';
 import { type LeaseScope, searchHeld, searchInherited } from './lease-scope.js';
 import { findByKey } from './lease-set.js';
 
@@ -13,14 +13,6 @@ export function findInheritedLease(locker: object, storeKey: string): InternalLe
   return searchInherited((scope) => getJoinable(scope, locker, storeKey));
 }
 
-/**
- * Like {@link findJoinableLease}, without the leases that are offered to a subscriber. Their method has returned, so a call
- * can wait for them without a deadlock.
- */
-export function findRunningLease(locker: object, storeKey: string, search = searchHeld): InternalLease | undefined {
-  return search((scope) => (isKept(scope) ? undefined : getJoinable(scope, locker, storeKey)));
-}
-
 /** Whether the current async context is a reentrant call on `lease`, at any depth. */
 export function isInsideReentrantCall(lease: InternalLease): boolean {
   return searchHeld((scope) => (hasJoined(scope, lease) ? scope : undefined)) !== undefined;
@@ -28,7 +20,7 @@ export function isInsideReentrantCall(lease: InternalLease): boolean {
 
 /** Whether the code of `scope` may join this lease of that scope. */
 export function mayJoin(scope: LeaseScope, lease: InternalLease): boolean {
-  return lease.isJoinable && !isClosedToLeftTasks(scope, lease);
+  return lease.isJoinable && !isKept(scope);
 }
 
 function getJoinable(scope: LeaseScope, locker: object, storeKey: string): InternalLease | undefined {

@@ -23,6 +23,7 @@ import { describeArguments } from './batch.arguments.js';
 import { checkBatchSettings } from './batch.options.js';
 import { type Groups, WaitingCall } from './batch.queue.js';
 import { BatchRun } from './batch.run.js';
+import { runWithSettings } from '../../core/prepared-calls.js';
 
 /**
  * Holds the number of the run whose `afterCommit()` callbacks are running. It is part of the signature, so the calls that
@@ -56,7 +57,7 @@ export function createBatchedMethod(locked: LockedMethod, method: Method): (self
 
     // This is set only if the call becomes the holder.
     let ownRun: BatchRun | undefined;
-    const locking = locker.run(key, settings, (lease) => {
+    const locking = runWithSettings(locker, key, settings, (lease) => {
       const invoke = (allItems: unknown): unknown => Reflect.apply(method, self, args.with(-1, allItems));
       ownRun = new BatchRun(locked, call, new TransactionalCall(locked, dataSource, self), invoke);
       return ownRun.execute(lease as InternalLease);

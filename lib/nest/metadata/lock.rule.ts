@@ -15,6 +15,7 @@ import { resolveOnInstance } from './instance-copies.js';
 import { type JobRule, type KeyResolver, parseJobOptions } from './job.rule.js';
 import { parseBatchOption, parsePermits, parseTransactionOption } from './option.parsers.js';
 import { PresetRule } from './preset.rule.js';
+import { prepareSettings, runWithSettings } from '../../core/prepared-calls.js';
 
 /** The values that differ between calls. */
 interface CallDetails {
@@ -146,7 +147,7 @@ export class LockRule {
     call: CallDetails,
     callback: (held: LeaseOrSet) => unknown,
   ): Promise<unknown> {
-    return locker.run(keys, this.getCallSettings(locker, call), callback);
+    return runWithSettings(locker, keys, this.getCallSettings(locker, call), callback);
   }
 
   /** Returns what a message handler needs to acquire the lock itself, instead of calling {@link run}. */
@@ -203,7 +204,7 @@ export class LockRule {
     if (known) return known;
     const options = { ...this.#options, ...this.preset?.getTimes(locker) };
     const limitsWait = options.wait !== undefined || options.onBusy !== undefined;
-    const resolved = { settings: locker.prepare(options), limitsWait };
+    const resolved = { settings: prepareSettings(locker, options), limitsWait };
     this.#resolved.set(locker, resolved);
     return resolved;
   }

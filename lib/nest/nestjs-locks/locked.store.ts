@@ -4,6 +4,7 @@ import { isOutage, LockOptionsError, LockShutdownError, LockUsageError } from '.
 import type { Locker } from '../../core/locker.js';
 import { getLocker, LockService, describeReplacement } from '../service/lock.service.js';
 import { type Acquired, MarkLocks } from './mark-locks.js';
+import { prepareSettings } from '../../core/prepared-calls.js';
 
 /** The part of `LocksStorage` from `@nestjs/locks` that {@link LockedStore} uses. */
 export interface SourceRegistry {
@@ -90,7 +91,7 @@ function requireLocker(locks: LockService): Locker {
 function createMarkLocks(locker: Locker): MarkLocks {
   const { marks, backend } = locker;
   const { name } = backend;
-  if (marks) return new MarkLocks(marks, locker.prepare().namespace, () => locker.isClosed);
+  if (marks) return new MarkLocks(marks, prepareSettings(locker).namespace, () => locker.isClosed);
   throw new LockOptionsError(
     'backend',
     `is ${name}, which cannot store the locks of @nestjs/locks. Add another backend to \`backends\`, such as ` +

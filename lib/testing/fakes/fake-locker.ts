@@ -5,7 +5,8 @@ import type { LeaseSet } from '../../core/lease/lease-set.js';
 import { Locker } from '../../core/locker.js';
 import type { CallOptions, JobOptions, Settings, Taken } from '../../core/contract/options.js';
 import { handleRefusal } from '../../core/call/call-outcome.js';
-import { getProbe } from '../../core/locker-probe.js';
+import { getProbe, type LockerProbe, setProbe } from '../../core/locker-probe.js';
+import { prepareSettings } from '../../core/prepared-calls.js';
 import type { Job } from '../../core/recipes/once/job.js';
 import type { Schedule } from '../../core/recipes/once/schedule.js';
 import { ignorePresets } from '../../nest/metadata/preset.table.js';
@@ -29,9 +30,11 @@ export class FakeLocker extends Locker {
     super(fake, { name });
     ignorePresets(this);
     allowDirectCalls(this);
+    const probe = getProbe(this);
+    setProbe(this, { ...probe, run: this.#wrapRun(probe.run) });
     const endlessWaits = new EndlessWaits();
     fake.onSimulatedWait((key) => {
-      for (const { call } of getProbe(this).context.findWaiters(new Set([key]))) endlessWaits.check(key, call.settings);
+      for (const { call } of probe.context.findWaiters(new Set([key]))) endlessWaits.check(key, call.settings);
     });
   }
 
@@ -41,19 +44,10 @@ export class FakeLocker extends Locker {
     return job;
   }
 
-  override run(keys: Keys, settings: Settings, callback: (held: Lease | LeaseSet) => unknown): Promise<unknown> {
-    const onBusy = (error: Taken): Promise<unknown> =>
-      handleRefusal(this.#toSimulatedError(settings.waitMs, error), settings);
-    return super.run(keys, { ...this.#skipWaitIfBusy(keys, settings), onBusy }, (held) => {
-      this.#loseIfRequested(held);
-      return callback(held);
-    });
-  }
-
   override acquire(key: string, options?: CallOptions): Promise<Lease>;
   override acquire(keys: readonly string[], options?: CallOptions): Promise<LeaseSet>;
   override async acquire(keys: Keys, options?: CallOptions): Promise<Lease | LeaseSet> {
-    const settings = this.prepare(options);
+    const settings = prepareSettings(this, options);
     const { waitMs } = this.#skipWaitIfBusy(keys, settings);
 
     try {
@@ -71,6 +65,17 @@ export class FakeLocker extends Locker {
     const held = await super.tryAcquire(keys as string, options);
     if (held) this.#loseIfRequested(held);
     return held;
+  }
+
+  #wrapRun(run: LockerProbe['run']): LockerProbe['run'] {
+    return (keys, settings, work) => {
+      const onBusy = (error: Taken): Promise<unknown> =>
+        handleRefusal(this.#toSimulatedError(settings.waitMs, error), settings);
+      return run(keys, { ...this.#skipWaitIfBusy(keys, settings), onBusy }, (held) => {
+        this.#loseIfRequested(held);
+        return work(held);
+      });
+    };
   }
 
   /**

@@ -6,6 +6,7 @@ import { Leader, type LockBackendError, Locked, Locker, LockService, memory, Use
 import { RedisFixture } from '../../support/fixtures/redis.fixture.js';
 import { boot, getResultOrCode } from '../../support/nest/application.js';
 import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
+import { prepareSettings } from '../../../lib/core/prepared-calls.js';
 
 @Injectable()
 class Reports {
@@ -120,7 +121,7 @@ describe('onUnavailable at startup', () => {
     ['a job', () => createHandler(Locked('job', { once: 'tick', ...skip }) as MethodDecorator)],
     ['a leader', () => createHandler(Leader('feed', skip as object) as MethodDecorator)],
     ['a default', () => new Locker(memory(), skip as object)],
-    ['an invalid value', () => new Locker(memory()).prepare({ onUnavailable: 'run' as never })],
+    ['an invalid value', () => prepareSettings(new Locker(memory()), { onUnavailable: 'run' as never })],
   ])('is rejected as the option of %s', (_, create) => {
     expect(create).toThrow(/onUnavailable/);
   });

@@ -1,11 +1,11 @@
 import { OnWorkerEvent, Processor, WorkerHost } from '@nestjs/bullmq';
-import { Controller, Get, Injectable, Sse, UseInterceptors } from '@nestjs/common';
+import { Controller, Get, Injectable, Sse } from '@nestjs/common';
 import { EventsHandler } from '@nestjs/cqrs';
 import { OnEvent } from '@nestjs/event-emitter';
 import { ResolveField, ResolveReference, Resolver } from '@nestjs/graphql';
 import { Cron } from '@nestjs/schedule';
 import { EMPTY, type Observable } from 'rxjs';
-import { LockInterceptor, LockUsageError, UseLock } from 'nestjs-locked';
+import { LockUsageError, UseLock } from 'nestjs-locked';
 import { boot, wrapMethod } from '../../support/nest/application.js';
 
 class Scheduled {
@@ -34,7 +34,6 @@ class FieldResolver {
 }
 
 class Plain {
-  @UseInterceptors(LockInterceptor)
   @UseLock(() => 'a')
   work(): void {
     throw new Error('It ran unlocked.');

@@ -12,7 +12,7 @@ type Choice = readonly [code: string, results: readonly string[]];
 
 export const DECLARATIONS = [
   "import { type CallOptions, composeLocked, type Lease, type LeaseSet, Locked, type LockService } from 'nestjs-locked';",
-  "import { type UnavailableOption, UseLock, type UsingOptions } from 'nestjs-locked';",
+  "import { UseLock, type UsingOptions } from 'nestjs-locked';",
   "import type { Locker } from 'nestjs-locked/core';",
   "import type { provideFakeLocks } from 'nestjs-locked/testing';",
   'declare const locker: Locker, locks: LockService, fake: ReturnType<typeof provideFakeLocks>, flag: boolean;',
@@ -117,32 +117,15 @@ export const CASES: Readonly<Record<string, Cases>> = {
     invalid: [],
   },
 
-  'explicit type arguments': {
-    valid: KEYS.flatMap(([key, work]) =>
-      [
-        ['Done', 'undefined', 'Done'],
-        ['Done', '{ wait: 0 }', 'Done'],
-        ['Done', "{ onBusy: 'skip' }", 'Done | undefined'],
-        ['Done, Busy', '{ onBusy: () => busy }', 'Done | Busy'],
-        ['Done, never', '{ onBusy: (error) => { throw error; } }', 'Done'],
-        ["Done, 'skip'", "{ onUnavailable: 'skip' }", 'Done | undefined'],
-        ['Done, () => Down', '{ onUnavailable: () => down }', 'Done | Down'],
-        ["Done, 'throw', 'skip'", "{ onUnavailable: 'throw', onBusy: 'skip' }", 'Done | undefined'],
-        ["Done, () => Down, 'throw', Busy", '{ onUnavailable: () => down, onBusy: () => busy }', 'Done | Down | Busy'],
-        ["Done, 'throw', never, Busy", "{ onUnavailable: 'throw', onBusy: async () => busy }", 'Done | Busy'],
-        // The compiler allows additional properties in an object that is not a literal.
-        ['Done', '{} as { wait: 0; onUnavailable: () => never }', 'Done'],
-        ['Done', '{} as { wait: 0; onUnavailable: () => Promise<Done> }', 'Done'],
-        ['Done', "{} as { wait: 0; onUnavailable: 'skip' }", 'unknown'],
-        ['Done', '{} as CallOptions & UnavailableOption', 'unknown'],
-        ['Done | undefined', "{} as { wait: 0; onUnavailable: 'skip' }", 'Done | undefined'],
-        ['Done', "{} as { onBusy: 'skip'; onUnavailable: 'skip' }", 'Done | undefined'],
-        ['Done, Busy', '{} as { onBusy: () => Busy; onUnavailable: () => Busy }', 'Done | Busy'],
-      ].map(([types, options, result]) => assign(`locks.using<${types}>(${key}, ${options}, ${work})`, String(result))),
+  // An explicit type argument turns off the inference of the others, so the compiler must refuse a fallback.
+  'an explicit type argument': {
+    valid: [
+      ...KEYS.map(([key, work]) => assign(`locks.using<Done>(${key}, ${work})`, 'Done')),
+      assign("locks.using<Done>('k', { wait: 0 }, (lease) => run(lease, done))", 'Done'),
+    ],
+    invalid: ["onBusy: 'skip'", 'onBusy: () => busy', "onUnavailable: 'skip'", 'onUnavailable: () => down'].map(
+      (option) => assign(`locks.using<Done>('k', { ${option} }, () => done)`, 'Done'),
     ),
-    invalid: KEYS.flatMap(([key, work]) => [
-      assign(`locks.using<Done, 'throw', 'skip'>(${key}, { onUnavailable: 'throw', onBusy: 'skip' }, ${work})`, 'Done'),
-    ]),
   },
 
   'options that a wrapper passes on': {
@@ -153,10 +136,6 @@ export const CASES: Readonly<Record<string, Cases>> = {
       `(options: UsingOptions<Busy>): Promise<Done | Busy | undefined> => locks.using(${key}, options, ${work});`,
       `<Done>(done: Done, options: { wait: 0; onUnavailable?: () => Done }): Promise<Done> => locks.using(${key}, options, ${work});`,
       `(options: { wait: 0; onUnavailable?: 'skip' }): Promise<Done | undefined> => locks.using(${key}, options, ${work});`,
-      // These types do not say what `onUnavailable` returns, so the result ignores it.
-      `(options: CallOptions & UnavailableOption): Promise<Done> => locks.using(${key}, options, ${work});`,
-      `(options: { wait: 0; onUnavailable: string }): Promise<Done> => locks.using(${key}, options, ${work});`,
-      `(options: Parameters<LockService['using']>[1]): Promise<Done> => locks.using(${key}, options, ${work});`,
     ]),
     invalid: KEYS.flatMap(([key, work]) => [
       `(options: { wait: 0; onUnavailable: 'skip' }): Promise<Done> => locks.using(${key}, options, ${work});`,
@@ -192,15 +171,5 @@ export const CASES: Readonly<Record<string, Cases>> = {
       "locks.using<number>('k', { wait: 0 }, (set: LeaseSet) => 1);",
       'locks.using(7, { wait: 0 }, () => 1);',
     ],
-  },
-
-  // `Parameters` and the mocks of Jest see only the last overload.
-  'a mock': {
-    valid: [
-      "{ const mock: (...args: Parameters<LockService['using']>) => unknown = (keys, options, work) => [keys.join(), options?.wait, work({} as LeaseSet)]; }",
-      "(...args: Parameters<LockService['using']>): ReturnType<LockService['using']> => locks.using(...args);",
-      "{ const same: Same<ReturnType<LockService['using']>, Promise<unknown>> = true; }",
-    ],
-    invalid: [],
   },
 };

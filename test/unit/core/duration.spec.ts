@@ -1,5 +1,7 @@
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
-import { Locker, parseDuration } from '../../../lib/core/index.js';
+import { parseDuration } from '../../../lib/core/contract/duration.js';
+import { Locker } from '../../../lib/core/index.js';
+import { prepareSettings } from '../../../lib/core/prepared-calls.js';
 
 const optionsError = (option: string, message: string): Error =>
   expect.objectContaining({ code: 'LOCK_OPTIONS', option, message }) as Error;
@@ -15,8 +17,8 @@ describe('the hint for a number that was probably meant as seconds', () => {
   });
 
   test.each([0.15, 0.5, 1, 30, 149.9])('suggests a value for `lease: %p` that is then accepted', (lease) => {
-    expect(() => locker.prepare({ lease })).toThrow(`For seconds, write '${lease}s'.`);
-    expect(locker.prepare({ lease: `${lease}s` }).leaseMs).toBeCloseTo(lease * 1_000);
+    expect(() => prepareSettings(locker, { lease })).toThrow(`For seconds, write '${lease}s'.`);
+    expect(prepareSettings(locker, { lease: `${lease}s` }).leaseMs).toBeCloseTo(lease * 1_000);
   });
 
   test.each([
@@ -34,7 +36,7 @@ describe('the hint for a number that was probably meant as seconds', () => {
     ['a number above the maximum', 86_400_001, '86400001'],
     ['a string with a unit', '30ms', '"30ms"'],
   ] as const)('is omitted for %s', (_, lease, shown) => {
-    expect(() => locker.prepare({ lease })).toThrow(optionsError('lease', `${LEASE_RANGE}, got ${shown}.`));
+    expect(() => prepareSettings(locker, { lease })).toThrow(optionsError('lease', `${LEASE_RANGE}, got ${shown}.`));
   });
 });
 

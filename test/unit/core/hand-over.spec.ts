@@ -1,6 +1,7 @@
 import type { CallOptions, Lease } from '../../../lib/core/index.js';
 import { delayRequest, blackhole } from '../../support/core/faulty-backend.js';
 import { gate, LEASE, NO_LEAKS, Fixture, watch } from '../../support/core/fixture.js';
+import { prepareSettings, runWithSettings } from '../../../lib/core/prepared-calls.js';
 
 describe('local handover', () => {
   let fixture: Fixture;
@@ -59,14 +60,14 @@ describe('local handover', () => {
     /** Runs two calls in a row. Returns whether the second one got the key without a release in between. */
     async function isHandedOver({ isContended = true, isLate = true, hasBatch = true }): Promise<boolean> {
       const { clock, locker, backend } = fixture;
-      const settings = hasBatch ? { ...locker.prepare(), batch } : locker.prepare();
+      const settings = hasBatch ? { ...prepareSettings(locker), batch } : prepareSettings(locker);
       const rival = isContended ? await fixture.createLocker().acquire('k') : undefined;
       const [firstRun, firstEnd] = [gate(), gate()];
-      const first = locker.run('k', settings, () => {
+      const first = runWithSettings(locker, 'k', settings, () => {
         firstRun.open();
         return firstEnd.opened;
       });
-      const callSecond = () => locker.run('k', settings, () => backend.count('release') === 0);
+      const callSecond = () => runWithSettings(locker, 'k', settings, () => backend.count('release') === 0);
       const early = isLate ? undefined : callSecond();
       await clock.advance(1);
       await rival?.release();

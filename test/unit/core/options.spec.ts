@@ -1,10 +1,12 @@
 import fc from 'fast-check';
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
-import { isLockError, Locker, LockOptionsError, parseDuration, type UsingOptions } from '../../../lib/core/index.js';
+import { parseDuration } from '../../../lib/core/contract/duration.js';
+import { isLockError, Locker, LockOptionsError, type UsingOptions } from '../../../lib/core/index.js';
 import { prepareJob, prepareLead, prepareOnce } from '../../../lib/core/recipes/recipe-options.js';
 import { prepareRefresh } from '../../../lib/core/recipes/refresh/refresh.options.js';
 import { failure } from '../../support/core/fixture.js';
 import { propertyRuns } from '../../support/rounds.js';
+import { prepareSettings } from '../../../lib/core/prepared-calls.js';
 
 const locker = new Locker(new MemoryBackend());
 const anything = fc.anything({
@@ -50,11 +52,11 @@ describe('options', () => {
 
   test.each(DURATIONS)('F64: rejects every invalid duration for %s, and names the option', (name) => {
     for (const bad of INVALID_DURATIONS)
-      expect(getRejectedOption(() => locker.prepare(createOptions(name, bad)))).toBe(name);
+      expect(getRejectedOption(() => prepareSettings(locker, createOptions(name, bad)))).toBe(name);
   });
 
   test('the `minHold` and `maxHold` defaults apply to jobs, but not to lead(), once() or refresh()', () => {
-    const defaults = locker.prepare({ maxHold: '1m', minHold: '1s', lease: '5s' });
+    const defaults = prepareSettings(locker, { maxHold: '1m', minHold: '1s', lease: '5s' });
     const fresh = prepareRefresh({ fresh: '5m' }, defaults).settings;
     for (const settings of [prepareLead(undefined, defaults), prepareOnce({}, defaults).settings, fresh])
       expect(settings).toMatchObject({ maxHoldMs: Infinity, minHoldMs: 0, leaseMs: 5_000 });
@@ -63,9 +65,9 @@ describe('options', () => {
 
   test('F64: the lease must be between 150 ms and 24 h', () => {
     for (const bad of [0, 1e-3, 149.9, '149ms', 86_400_001, 2 ** 31])
-      expect(getRejectedOption(() => locker.prepare({ lease: bad as number }))).toBe('lease');
-    expect(locker.prepare({ lease: 150 }).leaseMs).toBe(150);
-    expect(locker.prepare({ lease: '24h' }).leaseMs).toBe(86_400_000);
+      expect(getRejectedOption(() => prepareSettings(locker, { lease: bad as number }))).toBe('lease');
+    expect(prepareSettings(locker, { lease: 150 }).leaseMs).toBe(150);
+    expect(prepareSettings(locker, { lease: '24h' }).leaseMs).toBe(86_400_000);
   });
 
   test.each([
@@ -75,7 +77,7 @@ describe('options', () => {
     ['namespace', 'shop\n'], ['label', 5], ['onBusy', 'ignore'], ['onBusy', null], ['onLost', true], ['awaitRelease', 'no'],
     ['signal', {}], ['signal', { aborted: false }], ['typo', 1], ['__proto__x', 1], ['constructor', 1], ['toString', 1],
 ])('F64: %s rejects %p', (name, bad) => {
-    expect(getRejectedOption(() => locker.prepare(createOptions(name, bad)))).toBe(name);
+    expect(getRejectedOption(() => prepareSettings(locker, createOptions(name, bad)))).toBe(name);
   }); // prettier-ignore
 
   test.each([
@@ -92,14 +94,15 @@ describe('options', () => {
   test('F64: any value is either accepted or rejected with a LockOptionsError that names the option', () => {
     fc.assert(
       fc.property(anything, (value) => {
-        const option = getRejectedOption(() => locker.prepare(value as UsingOptions));
-        if (option === undefined) expect(locker.prepare(value as UsingOptions).leaseMs).toBeGreaterThanOrEqual(150);
+        const option = getRejectedOption(() => prepareSettings(locker, value as UsingOptions));
+        if (option === undefined)
+          expect(prepareSettings(locker, value as UsingOptions).leaseMs).toBeGreaterThanOrEqual(150);
       }),
       propertyRuns(2_000),
     );
     fc.assert(
       fc.property(fc.constantFrom(...OPTION_NAMES), anything, (name, value) => {
-        const option = getRejectedOption(() => locker.prepare({ [name]: value }));
+        const option = getRejectedOption(() => prepareSettings(locker, { [name]: value }));
         expect([undefined, name]).toContain(option?.split('.')[0]);
         if (option === undefined && value !== undefined && name !== 'label') {
           expect(['number', 'string', 'boolean', 'object', 'function']).toContain(typeof value);
@@ -128,10 +131,10 @@ describe('options', () => {
 
   test('ignores options inherited from a prototype, and rejects `__proto__`', () => {
     const polluted = Object.create({ wait: -1, mode: 'shared' }) as UsingOptions;
-    expect(locker.prepare(polluted)).toEqual(locker.prepare({}));
-    expect(getRejectedOption(() => locker.prepare(JSON.parse('{"__proto__":{"wait":1}}') as UsingOptions))).toBe(
-      '__proto__',
-    );
+    expect(prepareSettings(locker, polluted)).toEqual(prepareSettings(locker, {}));
+    expect(
+      getRejectedOption(() => prepareSettings(locker, JSON.parse('{"__proto__":{"wait":1}}') as UsingOptions)),
+    ).toBe('__proto__');
   });
 
   test('call options override defaults unless undefined, and `minHold` is checked against the merged `maxHold`', () => {
@@ -141,10 +144,13 @@ describe('options', () => {
       maxHold: '1m',
       handOver: { turns: 3 },
     });
-    const settings = configured.prepare({ wait: undefined, lease: '20s', handOver: { time: 5, turns: undefined } });
+    const settings = prepareSettings(configured, {
+      wait: undefined,
+      lease: '20s',
+      handOver: { time: 5, turns: undefined },
+    });
     expect(settings).toMatchObject({ waitMs: 1_000, leaseMs: 20_000, maxHoldMs: 60_000, turns: 3, handOverMs: 5 });
-    expect(getRejectedOption(() => configured.prepare({ minHold: '61s' }))).toBe('minHold');
-    expect(configured.prepare(settings)).toBe(settings);
+    expect(getRejectedOption(() => prepareSettings(configured, { minHold: '61s' }))).toBe('minHold');
   });
 
   test.each([
@@ -179,7 +185,7 @@ describe('options', () => {
   test('does not echo a long string, such as a URL pasted into a duration option', () => {
     const secret = 'redis://user:hunter2@host/'.repeat(5);
     for (const name of DURATIONS) {
-      expect(() => locker.prepare(createOptions(name, secret))).toThrow(
+      expect(() => prepareSettings(locker, createOptions(name, secret))).toThrow(
         expect.objectContaining({ code: 'LOCK_OPTIONS', message: expect.not.stringContaining('hunter2') }),
       );
     }

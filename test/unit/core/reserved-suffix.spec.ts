@@ -49,7 +49,13 @@ describe('a key that ends with a suffix of this package', () => {
     it.each<[string, (key: string) => Promise<unknown>]>([
       ['using()', (key) => locker.using(key, work)],
       ['a call with several keys', (key) => locker.using(['a', key], work)],
-      ['run(), which the decorators call', (key) => locker.run(key, locker.prepare({}), work)],
+      [
+        'runWithSettings(), which the decorators call',
+        async (key) => {
+          const { prepareSettings, runWithSettings } = await import('../../../lib/core/prepared-calls.js');
+          return await runWithSettings(locker, key, prepareSettings(locker), work);
+        },
+      ],
       ['acquire()', async (key) => await (await locker.acquire(key)).release()],
       ['once()', (key) => locker.once(key, work)],
     ])('causes one warning in %s, and the call continues', async (_, call) => {

@@ -2,6 +2,7 @@ import { memory } from '../../../lib/backends/memory/index.js';
 import { detached, every, formatKey, Locker } from '../../../lib/core/index.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
 import { Fixture } from '../../support/core/fixture.js';
+import { prepareSettings, runWithSettings } from '../../../lib/core/prepared-calls.js';
 
 type Lock = (locker: Locker, key: string) => unknown;
 
@@ -10,7 +11,7 @@ const cache = { get: () => Promise.resolve(undefined), set: () => Promise.resolv
 const WAYS = {
   using: (locker, key) => locker.using(key, work),
   several: (locker, key) => locker.using(['a', key], work),
-  run: (locker, key) => locker.run(key, locker.prepare(), work),
+  run: (locker, key) => runWithSettings(locker, key, prepareSettings(locker), work),
   acquire: async (locker, key) => await (await locker.acquire(key)).release(),
   tryAcquire: async (locker, key) => await (await locker.tryAcquire([key]))?.release(),
   once: (locker, key) => locker.once(key, work),
@@ -37,7 +38,7 @@ describe('the check for escaped and unescaped keys', () => {
   const ONE_WARNING = [expect.stringContaining('NESTJS_LOCKED_KEY This process has locked both')];
   let locker: Locker;
   const lock = async (...calls: (string | string[])[]): Promise<void> => {
-    for (const keys of calls) await locker.run(keys, locker.prepare(), work);
+    for (const keys of calls) await runWithSettings(locker, keys, prepareSettings(locker), work);
   };
 
   beforeEach(() => {

@@ -7,6 +7,7 @@ import { type Delivery, getDelivery } from '../../../lib/nest/messages/delivery.
 import type { HandlerCall } from '../../../lib/nest/messages/lock-attempt.js';
 import { gate } from '../../support/core/fixture.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
+import { prepareSettings } from '../../../lib/core/prepared-calls.js';
 
 class Consumer {
   @EventPattern('paid')
@@ -37,7 +38,7 @@ describe('an event in the backlog', () => {
     createDelivery().run({
       handler: 'Consumer.onPaid',
       locker,
-      settings: locker.prepare(),
+      settings: prepareSettings(locker),
       limitsWait: false,
       resolveKeys: () => 'order',
       body: () => 'handled',
@@ -60,7 +61,9 @@ describe('an event in the backlog', () => {
       runs++;
       throw new LockBusyError({});
     };
-    await expect(deliver({ body, settings: locker.prepare({ onBusy: 'skip' }) })).rejects.toThrow(LockBusyError);
+    await expect(deliver({ body, settings: prepareSettings(locker, { onBusy: 'skip' }) })).rejects.toThrow(
+      LockBusyError,
+    );
     expect(runs).toBe(1);
   });
 
@@ -72,14 +75,14 @@ describe('an event in the backlog', () => {
       if (++running === 3) finish();
       await allRunning;
     };
-    await Promise.all([1, 2, 3].map(() => deliver({ body, settings: locker.prepare({ mode: 'shared' }) })));
+    await Promise.all([1, 2, 3].map(() => deliver({ body, settings: prepareSettings(locker, { mode: 'shared' }) })));
     expect(running).toBe(3);
   });
 
   it('calls onBusy when its wait runs out behind other events', async () => {
     const lease = await locker.acquire('order');
     const first = deliver();
-    const settings = locker.prepare({ wait: 10, onBusy: ({ code }) => code });
+    const settings = prepareSettings(locker, { wait: 10, onBusy: ({ code }) => code });
     await expect(deliver({ settings, limitsWait: true })).resolves.toBe('LOCK_TIMEOUT');
     await lease.release();
     await expect(first).resolves.toBe('handled');
@@ -96,7 +99,7 @@ describe('an event in the backlog', () => {
     const holder = new Locker(backend);
     await holder.acquire('order');
     const deliverWith = (wait: number): Promise<unknown> => {
-      const settings = locker.prepare({ mode, wait, onBusy: () => 'busy' });
+      const settings = prepareSettings(locker, { mode, wait, onBusy: () => 'busy' });
       return deliver({ settings, limitsWait: true, resolveKeys: () => keys });
     };
     const [first, second, third] = [deliverWith(100), deliver({ resolveKeys: () => keys }), deliverWith(400)];
@@ -128,7 +131,7 @@ describe('an event in the backlog', () => {
     const reply = gate();
     backend.acquire = (request) => reply.opened.then(() => acquire(request));
     const other = locker.using('stock', () => undefined);
-    const settings = locker.prepare({ wait, onBusy: () => 'busy', onUnavailable: () => 'unavailable' });
+    const settings = prepareSettings(locker, { wait, onBusy: () => 'busy', onUnavailable: () => 'unavailable' });
     const result = await deliver({ settings, limitsWait: true, resolveKeys }).catch((error: unknown) => error);
     reply.open();
     await Promise.all([lease.release(), first, other]);
@@ -149,7 +152,7 @@ describe('an event in the backlog', () => {
     };
     const first = deliver();
     await pollUntil('the backend has replied', async () => hasReplied);
-    const settings = locker.prepare({ wait: 20, onBusy: () => 'busy', onUnavailable: () => 'unavailable' });
+    const settings = prepareSettings(locker, { wait: 20, onBusy: () => 'busy', onUnavailable: () => 'unavailable' });
     const result = await deliver({ settings, limitsWait: true }).catch((error: unknown) => error);
     await holder.close({ drain: 0 });
     await first;
@@ -170,7 +173,11 @@ describe('an event in the backlog', () => {
       backend.acquire = (request) => (request.key.endsWith('order') ? new Promise(() => undefined) : acquire(request));
       await locker.close();
       locker = new Locker(backend);
-      const call = { settings: locker.prepare({ wait, onBusy: 'skip' }), limitsWait: true, resolveKeys: () => keys };
+      const call = {
+        settings: prepareSettings(locker, { wait, onBusy: 'skip' }),
+        limitsWait: true,
+        resolveKeys: () => keys,
+      };
       const results = await Promise.allSettled([deliver(call), deliver(call), deliver(call)]);
       expect(results).toEqual(Array(3).fill({ status: 'rejected', reason: expect.any(type) }));
     });
@@ -195,7 +202,7 @@ describe("a Kafka event with `onBusy: 'skip'`", () => {
       createDelivery({ getMessage: () => ({}), getHeartbeat: () => () => Promise.resolve() }).run({
         handler: 'Consumer.onPaid',
         locker,
-        settings: locker.prepare({ wait, onBusy: 'skip' }),
+        settings: prepareSettings(locker, { wait, onBusy: 'skip' }),
         limitsWait: true,
         resolveKeys: () => 'order',
         body: () => 'handled',

@@ -1,7 +1,8 @@
 import { type CallHandler, type ExecutionContext } from '@nestjs/common';
 import { lastValueFrom, of } from 'rxjs';
-import { LockInterceptor, LockService, UseLock } from 'nestjs-locked';
+import { LockService, UseLock } from 'nestjs-locked';
 import { FakeLocks } from 'nestjs-locked/testing';
+import { LockInterceptor } from '../../../lib/nest/invocation/lock.interceptor.js';
 
 class Handlers {
   @UseLock(() => 'busy', { onBusy: 'skip' })

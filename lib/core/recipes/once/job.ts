@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import type { LockerContext } from '../../lease/context.js';
-import { findRunningLease } from '../../lease/joinable-lease.js';
+import { findJoinableLease } from '../../lease/joinable-lease.js';
 import { detached } from '../../lease/lease-scope.js';
 import { LockShutdownError, LockUsageError } from '../../contract/errors.js';
 import { RetryLoop } from '../retry-loop.js';
@@ -126,7 +126,7 @@ export class Job {
   }
 
   #assertNotHeld(): void {
-    if (!findRunningLease(this.locker, this.key)) return;
+    if (!findJoinableLease(this.locker, this.key)) return;
     const message =
       'A job was triggered by code that already holds its lock, so it would wait for itself. Call the job outside that lock.';
     throw new LockUsageError(message, { key: this.key, backend: this.context.backend.name });

@@ -1,12 +1,5 @@
-import {
-  type AcquireRequest,
-  type Busy,
-  type Hold,
-  isBusy,
-  type LockBackend,
-  marginMs,
-  type Wish,
-} from 'nestjs-locked/core';
+import { type AcquireRequest, type Busy, type Hold, isBusy, type LockBackend, type Wish } from 'nestjs-locked/core';
+import { marginMs } from '../../../../lib/core/contract/deadline.js';
 import type { BackendEvent } from '../history/event.js';
 import { type Recorder, toSharedTime } from '../history/recorder.js';
 import type { DecisionClock } from './decision.clock.js';
@@ -188,7 +181,6 @@ function fullLeaseMs(hold: Hold, requestedMs: number): number {
 }
 
 function withMargin(deadline: number, lengthMs: number): Bounds {
-  // oxlint-disable-next-line typescript/no-deprecated -- the harness checks the margin of the built package
   return { deadline, safeUntil: deadline - marginMs(lengthMs) };
 }
 

@@ -2,17 +2,10 @@ import { jest } from '@jest/globals';
 import { Controller, Get, Injectable, Scope } from '@nestjs/common';
 import { ClientProxyFactory, EventPattern, Transport } from '@nestjs/microservices';
 import { Interval } from '@nestjs/schedule';
-import {
-  lockChannels,
-  Locked,
-  type LockedOptions,
-  Locker,
-  type LockModuleOptions,
-  LockService,
-  UseLock,
-} from 'nestjs-locked';
+import { lockChannels, Locked, type LockedOptions, type LockModuleOptions, LockService, UseLock } from 'nestjs-locked';
 import { bindLocks, provideFakeLocks } from 'nestjs-locked/testing';
 import { lastValueFrom } from 'rxjs';
+import { CallRunner } from '../../../../lib/core/call/call-runner.js';
 import { PresetRule } from '../../../../lib/nest/metadata/preset.rule.js';
 import { callWhileHeldAndFree, until } from '../../../support/nest/application.js';
 import { subscribeTo } from '../../../support/subscribe-to.js';
@@ -31,7 +24,7 @@ describe('the settings of a call', () => {
       async pay(): Promise<void> {}
     }
     const app = await start(moduleOptions, { providers: [Service] });
-    const run = jest.spyOn(Locker.prototype, 'run').mockClear();
+    const run = jest.spyOn(CallRunner.prototype, 'run').mockClear();
     await app.get(Service).pay();
     return run.mock.lastCall?.[1];
   }
