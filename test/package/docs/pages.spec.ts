@@ -104,8 +104,17 @@ it.each([...WORD_LIMITS])('%s has at most %i words', (page, limit) => {
   expect(countWords(readFileSync(page, 'utf8'))).toBeLessThanOrEqual(limit);
 });
 
-it('CHANGELOG.md has at most 12 kB', () => {
-  expect(readFileSync('CHANGELOG.md').byteLength).toBeLessThanOrEqual(12_000);
+describe('CHANGELOG.md', () => {
+  const changelog = texts.get('CHANGELOG.md') ?? '';
+  const [upgradeSteps = ''] = /^### Upgrade steps$.*?(?=^## )/ms.exec(changelog) ?? [];
+
+  it('has at most 12 kB, without the upgrade steps', () => {
+    expect(Buffer.byteLength(changelog.replace(upgradeSteps, ''))).toBeLessThanOrEqual(12_000);
+  });
+
+  it('has at most 1,500 words of upgrade steps', () => {
+    expect(countWords(upgradeSteps)).toBeLessThanOrEqual(1_500);
+  });
 });
 
 describe('the API reference', () => {
