@@ -33,7 +33,7 @@ describe('redis: close() with an unresponsive server', () => {
     await fixture.locker().acquire('order');
     const backend = new RedisBackend({
       ...{ source: { isCluster: false, create: createClient }, toLockName: (key) => `lock:${key}` },
-      ...{ usesQueue: true, gapMs: 0, minReplicas: 0, strict: false, onWarning: () => undefined },
+      ...{ usesQueue: true, gapMs: 0, minReplicas: 0, onWarning: () => undefined },
     });
     const waiting = backend.acquire(createAcquireRequest({ key: 'order', mayWait: true }));
     // The holder is subscribed too.

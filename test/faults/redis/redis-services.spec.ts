@@ -74,13 +74,12 @@ describe('a cluster', () => {
 
   it('runs the startup checks of a single server on every master', async () => {
     const [, , last] = cluster.nodes as [RedisServer, RedisServer, RedisServer];
-    expect(await getStartupError({ url: cluster.url, strict: true })).toBeUndefined();
+    const warnings: string[] = [];
+    expect([await getStartupError({ url: cluster.url }, warnings), warnings]).toEqual([undefined, []]);
     await last.administer((admin) => admin.config('SET', 'maxmemory-policy', 'allkeys-lru'));
     await last.administer((admin) => admin.config('SET', 'maxmemory', '100mb'));
-    const warnings: string[] = [];
     expect(await getStartupError({ url: cluster.url }, warnings)).toBeUndefined();
     expect(warnings).toEqual([expect.stringContaining('allkeys-lru')]);
-    expect(await getStartupError({ url: cluster.url, strict: true })).toMatchObject({ outcome: 'not-applied' });
   });
 
   it('reports rejected credentials', async () => {

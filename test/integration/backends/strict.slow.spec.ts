@@ -80,11 +80,10 @@ describe('strict on Redis', () => {
     await expectOnlyStrictRefuses('redis-eviction', { backend: injected });
   });
 
-  it("keeps allowed eviction as a warning, unless the backend's own strict is set", async () => {
+  it('keeps allowed eviction as a warning', async () => {
     const [{ url }, strict] = [servers[2], { allow: ['redis-eviction'] }];
     await lockOnce({ strict: true, backends: { default: { backend: url, strict } } });
     expect(warnings).toEqual([expect.stringContaining('may evict')]);
-    await expect(lockOnce({ backend: redis({ url, strict: true }), strict })).rejects.toThrow('may evict');
   });
 
   it('refuses eviction on the slowest node of a quorum at startup', async () => {

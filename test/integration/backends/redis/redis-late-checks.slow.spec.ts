@@ -140,16 +140,6 @@ it('warns about the late minority of a quorum', async () => {
   expect(warnings).toEqual([expect.stringMatching(/node 3 .*may evict/)]);
 });
 
-it("leaves the backend's own strict to a ping", async () => {
-  const network = await hide(evicting);
-  const locks = await start(redis({ url: network.url, strict: true }));
-  await network.heal();
-  await untilWarned('may evict');
-  expect(await lockOnce(locks)).toBe('locked');
-  await expect(locks.ping()).rejects.toThrow('may evict');
-  expect(warnings).toEqual([EVICTION]);
-});
-
 it('says nothing about a default server', async () => {
   const network = await hide(safe[0]);
   const locks = await start(network.url);

@@ -9,6 +9,7 @@ import { ShardProbe } from '../../../../lib/backends/redis/protocol/shard-probe.
 import { Locker } from '../../../../lib/core/index.js';
 import { latency } from '../../../support/proxy/latency.toxic.js';
 import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
+import { refusalOf } from '../../../support/refusal-of.js';
 import { LEAST_PRIVILEGES } from '../../../support/servers/least-privileges.js';
 import { type RedisServer, startRedis } from '../../../support/servers/redis-server.js';
 
@@ -67,7 +68,7 @@ it('takes two requests before INFO, and leaves no key', async () => {
 describe('if the ready check has shown that the server answers INFO', () => {
   afterEach(() => server.administer((admin) => admin.flushall()));
 
-  it('does not delay the refusal of a server that evicts locks', async () => {
+  it('does not delay the finding that the server evicts locks', async () => {
     const setEviction = (limit: string, policy: string): Promise<unknown> =>
       server.administer((admin) =>
         Promise.all([admin.config('SET', 'maxmemory', limit), admin.config('SET', 'maxmemory-policy', policy)]),
@@ -75,9 +76,12 @@ describe('if the ready check has shown that the server answers INFO', () => {
     // As with a distant server, the probe does not end within the operation timeout.
     proxy.filter((_, chunk) => (chunk.includes('\r\ndel\r\n') ? Buffer.alloc(0) : chunk));
     await setEviction('100mb', 'volatile-lru');
-    const findings = await start({ url: proxy.url, strict: true });
+    const locker = new Locker(redis({ url: proxy.url, onWarning: () => undefined }), { strict: true });
+    const pingError = await locker.ping().catch((error: unknown) => error);
+    const lockError = await locker.tryAcquire('order').catch((error: unknown) => error);
+    await locker.close();
     await setEviction('0', 'noeviction');
-    expect(findings).toMatchObject([{ message: expect.stringContaining('may evict locks'), transient: false }]);
+    expect([pingError, lockError]).toMatchObject([{ code: 'LOCK_BACKEND' }, refusalOf('redis-eviction')]);
   });
 
   it('ends before the startup does, even if INFO then gets an imitated outage', async () => {

@@ -1,23 +1,16 @@
 import { EventEmitter } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { jest } from '@jest/globals';
-import { redis, type RedisLockOptions } from '../../../../lib/backends/redis/index.js';
+import { redis } from '../../../../lib/backends/redis/index.js';
 import { LockBackendError } from '../../../../lib/core/index.js';
 import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
 import { LEAST_PRIVILEGES } from '../../../support/servers/least-privileges.js';
 import { type RedisServer, startRedis } from '../../../support/servers/redis-server.js';
 
 /** Pings once, as LockModule does at startup. */
-async function pingOnce(
-  url: string,
-  options: Partial<RedisLockOptions> = {},
-): Promise<{ warnings: string[]; error: unknown }> {
+async function pingOnce(url: string): Promise<{ warnings: string[]; error: unknown }> {
   const warnings: string[] = [];
-  const backend = redis({
-    url,
-    ...options,
-    onWarning: (warning: string) => warnings.push(warning),
-  });
+  const backend = redis({ url, onWarning: (warning) => warnings.push(warning) });
   try {
     const error = await backend.ping().then(
       () => undefined,
@@ -37,20 +30,18 @@ describe('redis: startup checks', () => {
   afterAll(() => server.stop());
 
   it('pass on a correctly configured server, and leave only a token floor', async () => {
-    expect(await pingOnce(server.url, { strict: true })).toEqual({ warnings: [], error: undefined });
+    expect(await pingOnce(server.url)).toEqual({ warnings: [], error: undefined });
     const keys = await server.administer((admin) => admin.keys('*'));
     expect(keys).toEqual([expect.stringContaining('floor')]);
   });
 
-  it('F50: warn if the server evicts keys, and fail in strict mode', async () => {
+  it('F50: warn if the server evicts keys', async () => {
     await server.administer((admin) => admin.config('SET', 'maxmemory-policy', 'allkeys-lru'));
-    expect(await pingOnce(server.url, { strict: true })).toEqual({ warnings: [], error: undefined });
+    expect(await pingOnce(server.url)).toEqual({ warnings: [], error: undefined });
     await server.administer((admin) => admin.config('SET', 'maxmemory', '100mb'));
     const { warnings, error } = await pingOnce(server.url);
     expect([warnings, error]).toEqual([[expect.stringContaining('allkeys-lru')], undefined]);
     expect(warnings[0]).toContain('stop the old processes first');
-    const strict = await pingOnce(server.url, { strict: true });
-    expect(strict.error).toMatchObject({ code: 'LOCK_BACKEND', outcome: 'not-applied', transient: false });
     await server.administer((admin) => admin.config('SET', 'maxmemory-policy', 'noeviction'));
     await server.administer((admin) => admin.config('SET', 'maxmemory', '0'));
   });

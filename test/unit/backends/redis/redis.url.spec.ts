@@ -189,7 +189,7 @@ describe('redis() options', () => {
     [{ url, foreignRetry: '10' }, 'foreignRetry'],
     [{ url, minReplicas: -1 }, 'minReplicas'],
     [{ url: 'redis+cluster://h', minReplicas: 1 }, 'minReplicas'],
-    [{ url, strict: 'yes' }, 'strict'],
+    [{ url, strict: true }, 'strict'],
     [{ url, retryDelay: 1 }, 'retryDelay'],
   ])('rejects %j and names the option', (options, option) => {
     expect(() => redis(options as never)).toThrow(expect.objectContaining({ code: 'LOCK_OPTIONS', option }));
