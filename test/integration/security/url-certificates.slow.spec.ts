@@ -1,6 +1,6 @@
 /* Certificates that a URL names, against real TLS servers. */
 import { createPrivateKey } from 'node:crypto';
-import { chmod, chown, copyFile, mkdir, mkdtemp, readFile, writeFile } from 'node:fs/promises';
+import { chmod, chown, copyFile, mkdtemp, readFile, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { inspect } from 'node:util';
 import { loadBackend } from '../../../lib/backends/backend.loader.js';
@@ -212,19 +212,12 @@ describe('PostgreSQL with sslrootcert=system', () => {
     expect(await lock(url, authority.cert)).toEqual(refusal(/altnames/));
   }, 120_000);
 
-  it('uses a file named `system` as the only CA, but not a folder', async () => {
-    const [withFile, withFolder] = [
-      await mkdtemp(join(authority.folder, 'cwd-')),
-      await mkdtemp(join(authority.folder, 'cwd-')),
-    ];
-    await mkdir(join(withFolder, 'system'));
-    expect(await lock(getUrl('localhost', 'sslrootcert=system'), authority.cert, withFolder)).toEqual(DONE);
-    // As with any other CA file, `require` does not verify the host name.
-    const url = getUrl('127.0.0.1', 'sslmode=require&sslrootcert=system');
-    await copyFile(authority.cert, join(withFile, 'system'));
-    expect(await lock(url, otherAuthority.cert, withFile)).toEqual(DONE);
-    await copyFile(otherAuthority.cert, join(withFile, 'system'));
-    expect(await lock(url, authority.cert, withFile)).toEqual(refusal(/certificate/));
+  it('reads a file named `system` only as `./system`', async () => {
+    const cwd = await mkdtemp(join(authority.folder, 'cwd-'));
+    await copyFile(authority.cert, join(cwd, 'system'));
+    const lockWith = (ca: string) => lock(getUrl('localhost', `sslrootcert=${ca}`), otherAuthority.cert, cwd);
+    expect(await lockWith('system')).toEqual(refusal(/certificate/));
+    expect(await lockWith('./system')).toEqual(DONE);
   }, 120_000);
 
   it('listens over TLS if the `listen` URL has the parameter', async () => {
