@@ -4,7 +4,7 @@ import { parseZookeeperUrl } from '../../../../lib/backends/zookeeper/zookeeper.
 import { allowWarnings } from '../../../support/allow-warnings.js';
 import { realProcess } from '../../../support/core/fixture.js';
 
-allowWarnings(/^NESTJS_LOCKED_ZOOKEEPER .* is not encrypted/);
+allowWarnings(/^NESTJS_LOCKED_ZOOKEEPER .* contains a comma/);
 
 const LOOPBACK = { host: '127.0.0.1', port: 2181 };
 
@@ -123,23 +123,6 @@ describe('zookeeper() options', () => {
     expect(getError({ url, session: '2s' })).toBeUndefined();
   });
 
-  it.each([
-    ['db.example.com,10.0.0.1', ['db.example.com']],
-    ['8.8.8.8,[2001:db8::1]', ['8.8.8.8', '2001:db8::1']],
-    ['127.0.0.1,10.1.2.3,172.31.0.1,192.168.0.1,[::1],[fd12::1],[fe80::1]', []],
-    ['172.32.0.1', ['172.32.0.1']],
-    ['localhost,zk-0.zk.default.svc,zookeeper,zk.shop.internal,zk-0.zk.svc.cluster.local', []],
-  ])('for the hosts %s, warns about an unencrypted connection to %j', (hosts, publicHosts) => {
-    const warnings: string[] = [];
-    zookeeper({ url: `zookeeper://user:canary@${hosts}`, onWarning: (message) => warnings.push(message) });
-    expect(warnings).toEqual(
-      publicHosts.length === 0
-        ? []
-        : [expect.stringContaining(`connection to ${publicHosts.join(', ')} is not encrypted`)],
-    );
-    expect(warnings.join()).not.toContain('canary');
-  });
-
   it('emits a process warning if `onWarning` is not set', async () => {
     const warned = new Promise((resolve) => {
       realProcess().on('warning', function onWarning(warning: Error) {
@@ -148,10 +131,10 @@ describe('zookeeper() options', () => {
         resolve(warning);
       });
     });
-    zookeeper({ url: 'zookeeper://db.example.com' });
+    zookeeper({ url: 'zookeeper://one/shop,two/shop' });
     expect(await warned).toMatchObject({
       code: 'NESTJS_LOCKED_ZOOKEEPER',
-      message: expect.stringContaining('no TLS') as string,
+      message: expect.stringContaining('contains a comma') as string,
     });
   });
 
