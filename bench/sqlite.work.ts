@@ -2,7 +2,8 @@ import { randomUUID } from 'node:crypto';
 import { createRequire } from 'node:module';
 import type BetterSqlite3 from 'better-sqlite3';
 import { Locker } from 'nestjs-locked/core';
-import { lockTableDdl, sqlite } from 'nestjs-locked/typeorm';
+import { sqlite } from 'nestjs-locked/sqlite';
+import { lockTableDdl } from 'nestjs-locked/typeorm';
 import type { Metrics } from './support/benchmark.js';
 import { timePairs } from './support/pairs.js';
 

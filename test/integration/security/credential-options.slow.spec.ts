@@ -4,7 +4,8 @@
 import { Cluster, Redis } from 'ioredis';
 import { DataSource } from 'typeorm';
 import { redis, redisQuorum } from '../../../lib/backends/redis/index.js';
-import { sqlite, typeorm } from '../../../lib/backends/typeorm/index.js';
+import { sqlite } from '../../../lib/backends/sql/sqlite/index.js';
+import { typeorm } from '../../../lib/backends/typeorm/index.js';
 import { isLockError } from '../../../lib/core/contract/errors.js';
 import type { LockBackend } from '../../../lib/core/index.js';
 import { allowWarnings } from '../../support/allow-warnings.js';

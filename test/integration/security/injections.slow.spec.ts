@@ -2,7 +2,8 @@
  * Hostile strings are tried wherever a name becomes part of SQL.
  */
 import { fenceTableDdl } from '../../../lib/fencing/index.js';
-import { lockTableDdl, markTableDdl, sqlite, typeorm } from '../../../lib/backends/typeorm/index.js';
+import { sqlite } from '../../../lib/backends/sql/sqlite/index.js';
+import { lockTableDdl, markTableDdl, typeorm } from '../../../lib/backends/typeorm/index.js';
 import { zookeeper } from '../../../lib/backends/zookeeper/index.js';
 import { Locker, LockOptionsError } from '../../../lib/core/index.js';
 import { memory } from '../../../lib/backends/memory/index.js';

@@ -1,13 +1,8 @@
 import { mkdir, open, writeFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { DataSource, type DataSourceOptions } from 'typeorm';
-import {
-  CreateLocks1767225600000,
-  lockEntity,
-  lockTableDdl,
-  sqlite,
-  typeorm,
-} from '../../../../lib/backends/typeorm/index.js';
+import { sqlite } from '../../../../lib/backends/sql/sqlite/index.js';
+import { CreateLocks1767225600000, lockEntity, lockTableDdl, typeorm } from '../../../../lib/backends/typeorm/index.js';
 import { SQLITE_DRIVER_NAMES, SQLITE_ENGINES, sqliteDriver } from '../../../support/clients/sqlite-engines.js';
 import { LockFile, acquireOrFail, createAcquireRequest } from '../../../support/fixtures/sqlite-lock-file.js';
 

@@ -1,11 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DataSource } from 'typeorm';
-import {
-  currentTransaction,
-  fencedTransaction,
-  findCurrentTransaction,
-  plainTransaction,
-} from '../../../../../lib/backends/typeorm/index.js';
+import { currentTransaction, fencedTransaction, plainTransaction } from '../../../../../lib/backends/typeorm/index.js';
+import { findCurrentTransaction } from '../../../../../lib/fencing/clients/typeorm/current-transaction.js';
 import { detached, type Lease, LockUsageError } from '../../../../../lib/core/index.js';
 import {
   FencingFixture,
