@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { jest } from '@jest/globals';
 import { createConnection } from 'mysql2/promise';
 import { mysqlStatements } from '../../../lib/backends/sql/mysql/mysql.statements.js';
@@ -10,7 +9,6 @@ import { pollUntil } from '../../support/timing/poll-until.js';
 
 /** The number of waiters that fit into a row. */
 const CAPACITY = 4;
-const LONG_HOLD_MS = 1_000;
 const OPTIONS = { lease: '60s', wait: '60s', handOver: false } as const;
 
 describe('mariadb: more waiting processes than the queue holds', () => {
@@ -167,30 +165,6 @@ describe('mariadb: more waiting processes than the queue holds', () => {
     const releases = await Promise.all(waiters.map(async (waiter) => (await waiter).release()));
     expect(releases).toEqual(waiters.map(() => ({ released: true })));
     expect(await fixture.row('survivors')).toMatchObject({ owner: null });
-  });
-
-  it('writes a wait marker if a process of an earlier release keeps removing its marker', async () => {
-    const held = await fixture.locker().acquire('ignored', OPTIONS);
-    const waiters = await startWaiters('ignored', CAPACITY + 1);
-    await pollUntil('the waiter has written a wait marker', async () => {
-      // Imitates the effect of such a process's handoff on the marker.
-      await fixture.sql(`UPDATE nestjs_locked SET wanted_until = 0 WHERE name = 'ignored' AND wanted_until < 0`);
-      return (await readMarker('ignored')) > Date.now();
-    });
-    await Promise.all([held.release(), ...waiters.map(async (waiter) => (await waiter).release())]);
-  });
-
-  it('writes a wait marker at once if its marker is removed after a long hold', async () => {
-    const held = await fixture.locker().acquire('slow', OPTIONS);
-    const waiters = await startWaiters('slow', CAPACITY + 1);
-    await untilMarked('slow');
-    await sleep(LONG_HOLD_MS);
-    // Imitates one handoff by a process of an earlier release, which refills the queue.
-    await fixture.sql(`UPDATE nestjs_locked SET wanted_until = 0 WHERE name = 'slow'`);
-    await untilMarked('slow');
-    const marker = await readMarker('slow');
-    await Promise.all([held.release(), ...waiters.map(async (waiter) => (await waiter).release())]);
-    expect(marker).toBeGreaterThan(0);
   });
 
   describeOverflowMarker(() => createConnection(fixture.server.url));

@@ -118,18 +118,6 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: the queue of a key', (engine
     await lease.release();
   });
 
-  it('queues a waiter whose request has passed a wrapper that does not know `joinsQueue`', async () => {
-    const lease = await wait(fixture.locker(), 'wrapped');
-    const locker = fixture.locker();
-    const acquire = locker.backend.acquire.bind(locker.backend);
-    locker.backend.acquire = ({ key, owner, leaseMs, turns, mode, mayWait, signal }) =>
-      acquire({ key, owner, leaseMs, turns, mode, mayWait, signal });
-    const waiting = wait(locker, 'wrapped');
-    await fixture.untilQueued('wrapped', 1);
-    await lease.release();
-    expect(await (await waiting).release()).toEqual({ released: true });
-  });
-
   it('removes a waiter that gives up before the reply to its first attempt', async () => {
     const lease = await wait(fixture.locker(), 'early');
     const proxy = await fixture.proxy();
@@ -144,7 +132,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: the queue of a key', (engine
     await lease.release();
   });
 
-  it('serves every waiter when the queue overflows and an old version writes wait markers', async () => {
+  it('serves every waiter when the queue overflows and wait markers keep erasing it', async () => {
     const lockers = Array.from({ length: WAITER_COUNT }, () => fixture.locker());
     let holders = 0;
     const turns = lockers.map(async (locker) => {
@@ -157,7 +145,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: the queue of a key', (engine
       }
     });
     const finished = Promise.all(turns).then(() => true);
-    // Writes wait markers as version 0.1.0 does.
+    // Imitates the wait markers of readers and of waiters with a short lease.
     while (!(await Promise.race([finished, pause(5)]))) {
       await fixture.sql(
         `UPDATE nestjs_locked SET wanted_until = expires_at + 1000 WHERE name = 'crowd' AND expires_at > 0`,

@@ -174,21 +174,6 @@ describe.each(SQL_BACKEND_NAMES)('%s: shared locks', (name) => {
     expect(SharedHolderList.fromRow(after!).size).toBe(2);
   });
 
-  it('treats a wait marker of version 0.1.0 as a writer’s, even if its value is even', async () => {
-    const reader = await acquireOrFail(backend!, { key, ...SHARED });
-    const seen = await table.readSnapshot(key, 'acquirer');
-    const writeMarker = async (ms: number) => [
-      await table.waitShared(key, seen!, ms),
-      (await table.readStatus(key))?.isWriterWaiting,
-    ];
-    // The first TTL is that of a permit waiter, and the second is that of version 0.1.0.
-    expect([await writeMarker(1_000), await writeMarker(5_000)]).toEqual([
-      [true, false],
-      [true, true],
-    ]);
-    await reader.release({ used: 1 });
-  });
-
   it('blocks readers for at most 2 s after a waiting writer has died', async () => {
     const reader = await acquireOrFail(backend!, { key, ...SHARED });
     // The limit applies even to the long TTL of a writer that has waited for a long time.

@@ -90,16 +90,16 @@ describe('postgres: a handoff', () => {
     expect(await fixture.countHeld()).toBe(0);
   });
 
-  it('uses the shared channel for the entry of an older release', async () => {
-    const [holder, older] = [await connect(), randomUUID()];
+  it('uses the shared channel for an owner that is not a UUID', async () => {
+    const [holder, waiter] = [await connect(), await connect('custom-owner')];
     await holder.acquire();
-    await fixture.sql('UPDATE nestjs_locked SET owner = owner || $1', [`${older}|`]);
+    await waiter.acquire();
     const bystander = await connect();
     const wake = jest.fn();
     bystander.table.listen('k', wake);
     await holder.release();
     await pollUntil('the shared channel has a notification', async () => wake.mock.calls.length > 0);
-    expect(await fixture.ownerEntries('k')).toEqual([older]);
+    expect(await fixture.ownerEntries('k')).toEqual(['custom-owner']);
   });
 
   it('needs no poll, and is confirmed to the full lease by a short statement', async () => {

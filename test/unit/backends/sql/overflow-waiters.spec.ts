@@ -15,12 +15,15 @@ describe('a waiter outside a full MySQL queue', () => {
     }
   });
 
-  it('writes a wait marker if it is the oldest and keeps finding the marker missing', () => {
+  it('writes its marker again whenever it is the oldest and the marker is missing or younger', () => {
     const waiters = new OverflowWaiters();
-    for (let missing = 0; missing < 8; missing++) {
+    for (let missing = 0; missing < 20; missing++) {
       expect(waiters.nextStep('owner', NO_MARKER)).toBe('writeOverflowMarker');
       expect(waiters.nextStep('owner', YOUNGER_MARKER)).toBe('writeOverflowMarker');
     }
-    expect(waiters.nextStep('owner', NO_MARKER)).toBe('writeWaitMarker');
+  });
+
+  it('refreshes a live wait marker instead', () => {
+    expect(new OverflowWaiters().nextStep('owner', { ...NO_MARKER, wantedMs: 1_000 })).toBe('writeWaitMarker');
   });
 });

@@ -4,7 +4,7 @@ import { ExpiringMap } from '../../../../lib/core/time/expiring-map.js';
 describe('the queue in the `owner` column', () => {
   it('is recognised by the terminator after each name', () => {
     expect(['a|', 'a|b|'].map(hasQueue)).toEqual([true, true]);
-    // A free or reserved row, a row held by version 0.1.0, and a shared row.
+    // A free or reserved row, a row without a queue, and a shared row.
     expect(['', 'a', '~a:1,b:2'].map(hasQueue)).toEqual([false, false, false]);
   });
 

@@ -39,7 +39,6 @@ describe('the constants in docs/internals/storage-formats.md', () => {
   it.each([
     ['a grace period does not block readers', MARKER_GRACE_MS, MIN_WRITER_MARKER_MS],
     ['the writers of an erased queue block readers', MIN_WRITER_MARKER_MS, 3 * MARKER_GRACE_MS],
-    ['a format 1 writer is not mistaken for a permit waiter', MAX_PERMIT_MARKER_MS, STALE_WRITER_MARKER_MS],
     ["a writer's marker in a shared row outlasts a poll interval", POLL_MS, WRITER_MARKER.refreshBelowMs],
     ['a fresh marker in a shared row is not rewritten', WRITER_MARKER.refreshBelowMs, WRITER_MARKER.ttlMs],
     ['a provisional grant outlasts its confirmation', OPERATION_TIMEOUT_MS, PROVISIONAL_GRANT_MS],
