@@ -6,7 +6,7 @@ import type { HeldKeys } from './held-keys.work.js';
 import { scheduleJobs } from './jobs.work.js';
 import type { BackendName } from './open-backend.js';
 import { describeNetwork, measureOnServer, type Round } from './servers.js';
-import { createFreeKeys, createMixedFleet } from './throughput.bench.js';
+import { createFreeKeys } from './throughput.bench.js';
 
 const ROUND_TRIP_MS = 5;
 const RAMP_MS = 5_000;
@@ -48,7 +48,6 @@ export function rushBenchmarks(): Record<string, Benchmark> {
     'mongodb-callers-64': createFreeKeys({ backend: 'mongodb', roundTripMs: 0 }, 64),
     'mongodb-replica-callers-64': createFreeKeys({ backend: 'mongodb-replica', roundTripMs: 0 }, 64),
     'mongodb-replica-callers-24-100ms': createFreeKeys({ backend: 'mongodb-replica', roundTripMs: 100 }, 24),
-    'mongodb-replica-mixed-fleet': createMixedFleet({ backend: 'mongodb-replica', roundTripMs: 0 }, 64),
   };
 
   for (const [backend, mode, ...counts] of HELD_KEYS) {

@@ -21,15 +21,10 @@ export function withOtherBuild(bench: Benchmark, path: string): Benchmark {
   for (const name of listOwnCases(bench)) {
     const measure = bench.cases[name];
     if (typeof measure !== 'function') throw new Error(`"${bench.name}" has no case named ${name} to compare.`);
-    const measureOther: Measure = (scale) => runWithBuild(path, () => measure(scale));
+    const measureOther: Measure = (scale) => startChildrenFrom(unpack(path), () => measure(scale));
     cases[getBuildLabel(name, path)] = measureOther;
   }
   return { ...bench, cases };
-}
-
-/** Makes the processes that start during `measure` load another build of the library. */
-export function runWithBuild<T>(path: string, measure: () => Promise<T>): Promise<T> {
-  return startChildrenFrom(unpack(path), measure);
 }
 
 /**
