@@ -4,15 +4,14 @@ import { MongodbReplicaSet } from '../../support/servers/mongodb-replica-set.js'
 import { MongodbServer, withMongodb } from '../../support/servers/mongodb-server.js';
 import { SlowDisk } from '../../support/servers/slow-disk.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
-import { createReleaseLoader, loadPresent } from '../mixed-versions/fleet/load-package.js';
-import { useRelease } from '../mixed-versions/fleet/use-release.js';
+import { loadPresent, useReleaseLoader } from '../mixed-versions/fleet/load-package.js';
 import { BatchedLoad } from './batched-load.js';
 
 jest.setTimeout(300_000);
 allowWarnings(/^NESTJS_LOCKED_COPIES /);
 
 describe('while batches are in flight, no key gets two holders or a falling token', () => {
-  const loadUnbatchedRelease = createReleaseLoader(useRelease('a6c16eb'));
+  const loadReleased = useReleaseLoader();
   const resources: { stop(): Promise<void> }[] = [];
   let load: BatchedLoad;
 
@@ -72,9 +71,9 @@ describe('while batches are in flight, no key gets two holders or a falling toke
     await expectRecovery();
   });
 
-  it('in a mixed fleet with release 1.8.0', async () => {
+  it('in a mixed fleet with the last release', async () => {
     const { url } = stopLater(await MongodbReplicaSet.start({ members: 1 }));
-    await load.start(url, [loadPresent, loadUnbatchedRelease]);
+    await load.start(url, [loadPresent, loadReleased]);
     for (let round = 0; round < 3; round++) await load.untilProgress();
     await load.stop();
     expect(load.violations).toEqual([]);

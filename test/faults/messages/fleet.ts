@@ -1,5 +1,4 @@
 import { EventEmitter, once } from 'node:events';
-import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -13,7 +12,7 @@ import { allowWarnings } from '../../support/allow-warnings.js';
 // The clients of NestJS log the state of their connections to the brokers.
 allowWarnings(/\[Client\w+\]/);
 
-export const CONSUMER_SCRIPT = 'test/faults/messages/consumer.child.mjs';
+const CONSUMER_SCRIPT = 'test/faults/messages/consumer.child.mjs';
 const WORKER_SCRIPT = 'test/faults/messages/worker.child.mjs';
 export const TEST_TIMEOUT_MS = 180_000;
 export const DROPPED_LINE = /^Orders.handle: (\d+) messages? dropped/;
@@ -100,11 +99,11 @@ export class Fleet {
   ) {}
 
   /** @param folder the project whose version of the package the consumers use */
-  async start(config: ConsumerConfig, count = 2, folder = '.'): Promise<void> {
+  async start(config: ConsumerConfig, count = 2): Promise<void> {
     const module = { backend: this.proxy.url, namespace: this.namespace, ...config.module };
     const script = config.transport === 'BULLMQ' ? WORKER_SCRIPT : CONSUMER_SCRIPT;
     for (let i = 0; i < count; i++) {
-      const child = new Child(join(folder, script), [JSON.stringify({ ...config, module })], {
+      const child = new Child(script, [JSON.stringify({ ...config, module })], {
         stdio: ['inherit', 'inherit', 'inherit', 'pipe', 'ipc'],
       });
       createInterface(child.process.stdio[REPORTS_FD] as Readable).on('line', (line) => this.#record(line));

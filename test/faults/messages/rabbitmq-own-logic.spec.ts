@@ -1,9 +1,7 @@
 import { jest } from '@jest/globals';
 import { IS_NESTJS_10 } from '../../support/nestjs-version.js';
-import { Project } from '../../support/package/project.js';
-import { getTarballPath } from '../../support/package/releases.js';
-import { firstInQuickRun, halfInQuickRun, oneInQuickRun } from '../../support/rounds.js';
-import { allProcessed, CONSUMER_SCRIPT, orders, TEST_TIMEOUT_MS } from './fleet.js';
+import { firstInQuickRun, halfInQuickRun } from '../../support/rounds.js';
+import { allProcessed, orders, TEST_TIMEOUT_MS } from './fleet.js';
 import { useRabbitMq } from './rabbitmq.fixture.js';
 
 jest.setTimeout(TEST_TIMEOUT_MS);
@@ -14,13 +12,6 @@ const lock = { wait: '200ms' };
 const busy = orders(5, () => ({ order: 'busy' }));
 const free = (firstId: number) => orders(5, (id) => ({ order: `free-${id}` }), firstId);
 
-let released: Project;
-beforeAll(async () => {
-  released = await Project.fromTarball(getTarballPath('3d77914'));
-  await released.copy(CONSUMER_SCRIPT);
-});
-afterAll(() => released.remove());
-
 /** The consumer only receives further messages if its channel is still open. */
 async function expectOpenChannel(): Promise<void> {
   const { fleet } = current;
@@ -29,49 +20,45 @@ async function expectOpenChannel(): Promise<void> {
   await fleet.waitFor('processed', processed + 5);
 }
 
-describe.each(oneInQuickRun(1, ['3d77914', 'present']))(
-  'an application that settles refused messages itself, on version %s',
-  (version) => {
-    const start = (ownLogic: string) =>
-      current.fleet.start(consumer({ lock, ownLogic }), 1, version === 'present' ? '.' : released.folder);
+describe('an application that settles refused messages itself', () => {
+  const start = (ownLogic: string) => current.fleet.start(consumer({ lock, ownLogic }), 1);
 
-    it.each(
-      halfInQuickRun(0, [
-        'nack in onBusy',
-        'delayed nack in onBusy',
-        'nack in a filter',
-        'nack in an interceptor',
-        'nack at the end of a slow filter',
-        'nack after a skip',
-      ]),
-    )('dead-letters each message once: %s', async (ownLogic) => {
-      await start(ownLogic);
-      await current.fleet.locks.acquire('order:busy');
+  it.each(
+    halfInQuickRun(0, [
+      'nack in onBusy',
+      'delayed nack in onBusy',
+      'nack in a filter',
+      'nack in an interceptor',
+      'nack at the end of a slow filter',
+      'nack after a skip',
+    ]),
+  )('dead-letters each message once: %s', async (ownLogic) => {
+    await start(ownLogic);
+    await current.fleet.locks.acquire('order:busy');
+    await send(busy);
+    await rabbit.waitForDeadLetters(5);
+    // This handler outlasts the delay after which the package would settle the refused messages.
+    await send([{ id: 100, order: 'slow', workMs: 1_200 }]);
+    await current.fleet.waitFor('processed', 1);
+    await expectOpenChannel();
+    // On NestJS 10, the package cannot see a nack, so it reports each event whose handler gets a lock error.
+    const dropped = IS_NESTJS_10 && !/onBusy|skip/.test(ownLogic) ? 5 : 0;
+    expect(await finish()).toEqual({ ...allProcessed(6), dropped, queued: 0, deadLettered: 5 });
+    expect(current.fleet.get('received')).toHaveLength(11);
+  });
+
+  it('keeps a message while an interceptor of the controller retries it', async () => {
+    const { fleet } = current;
+    await start('retry in an interceptor');
+    await fleet.locks.using('order:busy', async () => {
       await send(busy);
-      await rabbit.waitForDeadLetters(5);
-      // This handler outlasts the delay after which the package would settle the refused messages.
-      await send([{ id: 100, order: 'slow', workMs: 1_200 }]);
-      await current.fleet.waitFor('processed', 1);
-      await expectOpenChannel();
-      // On NestJS 10, the package cannot see a nack, so it reports each event whose handler gets a lock error.
-      const dropped = IS_NESTJS_10 && version === 'present' && !/onBusy|skip/.test(ownLogic) ? 5 : 0;
-      expect(await finish()).toEqual({ ...allProcessed(6), dropped, queued: 0, deadLettered: 5 });
-      expect(current.fleet.get('received')).toHaveLength(11);
+      await fleet.waitFor('refused', 10);
     });
-
-    it('keeps a message while an interceptor of the controller retries it', async () => {
-      const { fleet } = current;
-      await start('retry in an interceptor');
-      await fleet.locks.using('order:busy', async () => {
-        await send(busy);
-        await fleet.waitFor('refused', 10);
-      });
-      await fleet.waitFor('processed', 5);
-      expect(await finish()).toEqual({ ...allProcessed(5), queued: 0, deadLettered: 0 });
-      expect(fleet.get('received')).toHaveLength(5);
-    });
-  },
-);
+    await fleet.waitFor('processed', 5);
+    expect(await finish()).toEqual({ ...allProcessed(5), queued: 0, deadLettered: 0 });
+    expect(fleet.get('received')).toHaveLength(5);
+  });
+});
 
 describe('a message is never settled twice', () => {
   if (IS_NESTJS_10) {

@@ -4,13 +4,11 @@ import { randomUUID } from 'node:crypto';
 import * as presentBackend from '../../../lib/backends/compare-and-swap/index.js';
 import * as presentCore from '../../../lib/core/index.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
-import { listReleasesFrom } from '../../support/package/releases.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { countWaiters, DIRECTIONS, type Version } from './fleet/fleet.js';
-import { createReleaseLoader } from './fleet/load-package.js';
-import { useRelease } from './fleet/use-release.js';
+import { useReleaseLoader } from './fleet/load-package.js';
 
-// From ad8be29 on, a release notices the other copy of the package in this process.
+// Both versions notice the other copy of the package in this process.
 allowWarnings(/^NESTJS_LOCKED_COPIES /);
 
 class MapStore implements presentBackend.CompareAndSwapAdapter {
@@ -33,8 +31,8 @@ class MapStore implements presentBackend.CompareAndSwapAdapter {
   }
 }
 
-describe.each(listReleasesFrom('8c7f4f6'))('compare-and-swap records with release %s', (release) => {
-  const load = createReleaseLoader(useRelease(release));
+describe('compare-and-swap records in a mixed fleet', () => {
+  const load = useReleaseLoader();
   let store: MapStore;
   let lockers: Record<Version, presentCore.Locker>;
 

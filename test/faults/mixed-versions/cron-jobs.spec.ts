@@ -1,8 +1,8 @@
-// Two processes of release 3d77914 and two of the present package run the same @Cron jobs on one Redis server, across
+// Two processes of the last release and two of the present package run the same @Cron jobs on one Redis server, across
 // both daylight saving changes on a fake clock.
 import { join } from 'node:path';
 import { Project } from '../../support/package/project.js';
-import { getTarballPath } from '../../support/package/releases.js';
+import { RELEASE_TARBALL } from '../../support/package/release.js';
 import { CommandChild } from '../../support/processes/command-child.js';
 import { oneInQuickRun } from '../../support/rounds.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
@@ -28,7 +28,7 @@ let server: Server;
 let children: CommandChild<Commands>[] = [];
 
 beforeAll(async () => {
-  released = await Project.fromTarball(getTarballPath('3d77914'));
+  released = await Project.fromTarball(RELEASE_TARBALL);
   await released.copy(SCRIPT);
   server = await startServer('redis');
   const scripts = [join(released.folder, SCRIPT), SCRIPT];
@@ -51,7 +51,6 @@ const SKIPPED_HOUR = {
   '0 1-4 * * *': [-60, 0, 60],
   '30 2 * * *': [0],
   '0 3 * * *': [0],
-  // Release 3d77914 has no tick for the skipped hour here, so a present process runs it.
   '0 */2 * * *': [0, 60],
 };
 const REPEATED_HOUR = {

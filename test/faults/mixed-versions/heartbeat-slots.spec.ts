@@ -1,18 +1,21 @@
-// Release 2228004 and the present package run in this process, on one memory backend. The tests raise the number of
+// The last release and the present package run in this process, on one memory backend. The tests raise the number of
 // heartbeat slots themselves, instead of starting a large fleet.
 import { jest } from '@jest/globals';
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import type { Locker } from '../../../lib/core/index.js';
+import { allowWarnings } from '../../support/allow-warnings.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { DIRECTIONS, type Version } from './fleet/fleet.js';
-import { createReleaseLoader, loadPresent } from './fleet/load-package.js';
-import { useRelease } from './fleet/use-release.js';
+import { loadPresent, useReleaseLoader } from './fleet/load-package.js';
+
+// Both versions notice the other copy of the package in this process.
+allowWarnings(/^NESTJS_LOCKED_COPIES /);
 
 const COUNT_KEY = 'nestjs-locked#heartbeats';
 const LOOKUP_KEY = 'nestjs-locked#lookup';
 
-describe('heartbeat slots in a mixed fleet with release 2228004', () => {
-  const loaders = { released: createReleaseLoader(useRelease('2228004')), present: loadPresent };
+describe('heartbeat slots in a mixed fleet', () => {
+  const loaders = { released: useReleaseLoader(), present: loadPresent };
   const lockers: Locker[] = [];
   let backend: MemoryBackend;
 

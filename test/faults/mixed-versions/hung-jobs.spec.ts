@@ -1,5 +1,5 @@
-// Version 1.9.0 settles a tick only if the job record is unchanged, whereas a late run of the present version merges its
-// end into that record. Both versions run in this process, on the memory backend with a fake clock.
+// A run that outlasts `maxHold` merges its end into a job record that the other version may have changed. Both versions
+// run in this process, on the memory backend with a fake clock.
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import * as present from '../../../lib/core/index.js';
 import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
@@ -7,18 +7,16 @@ import { allowWarnings } from '../../support/allow-warnings.js';
 import { never } from '../../support/core/faulty-backend.js';
 import { createSeededRandom } from '../../support/random.js';
 import { IS_FULL_RUN, SEED } from '../../support/rounds.js';
-import { createReleaseLoader } from './fleet/load-package.js';
-import { useRelease } from './fleet/use-release.js';
+import { DIRECTIONS, type Version } from './fleet/fleet.js';
+import { useReleaseLoader } from './fleet/load-package.js';
 
-// Version 1.9.0 counts the runs that outlast `maxHold` as attempts.
-allowWarnings(/^NESTJS_LOCKED_COPIES /, /^NESTJS_LOCKED_JOB .* was given up for this tick/);
+// Both versions notice the other copy of the package in this process.
+allowWarnings(/^NESTJS_LOCKED_COPIES /);
 
 const TICK_MS = 1_000;
 const MAX_HOLD_MS = 1_500;
 const SEEDS = Array.from({ length: IS_FULL_RUN ? 100 : 3 }, (_, i) => SEED + i);
-const load = createReleaseLoader(useRelease('6d9ffe7'));
-
-type Version = 'released' | 'present';
+const load = useReleaseLoader();
 
 interface Run {
   readonly version: Version;
@@ -59,18 +57,18 @@ async function startProcess(version: Version, getDurationMs: () => number) {
   return { ring, getStatus: () => locker.jobStatus('job') };
 }
 
-it('lets a released process settle its tick while a late run of a present process ends', async () => {
-  const late = await startProcess('present', () => 2_500);
-  const released = await startProcess('released', () => 1_400);
+it.each(DIRECTIONS)('ends the late run of a %s process while a %s process settles its tick', async (first, second) => {
+  const late = await startProcess(first, () => 2_500);
+  const next = await startProcess(second, () => 1_400);
   await clock.advance(TICK_MS);
   late.ring();
   await clock.advance(TICK_MS);
-  released.ring();
+  next.ring();
   await clock.advance(10 * TICK_MS);
 
-  expect(runs.map(({ version }) => version)).toEqual(['present', 'released']);
+  expect(runs.map(({ version }) => version)).toEqual([first, second]);
   expect(errors).toEqual([]);
-  expect(await released.getStatus()).toMatchObject({
+  expect(await next.getStatus()).toMatchObject({
     lastRun: { tick: new Date(runs[1]!.tick), outcome: 'done' },
     running: undefined,
   });
@@ -80,11 +78,10 @@ it.each(SEEDS)('keeps its ticks in a fleet whose runs hang or end late, with LOC
   const random = createSeededRandom(seed);
   const pick = <T>(items: readonly T[]): T => items[Math.floor(random() * items.length)]!;
   let isHealthy = false;
-  // A hang would remove a released process for good.
-  const durations = { released: [10, 700, 1_400, 2_600], present: [10, 700, 1_400, 2_600, 2_600, 5_200, Infinity] };
+  const durations = [10, 700, 1_400, 2_600, 2_600, 5_200, Infinity];
   const versions = ['released', 'present', 'released', 'present'] as const;
   const processes = await Promise.all(
-    versions.map((version) => startProcess(version, () => (isHealthy ? 10 : pick(durations[version])))),
+    versions.map((version) => startProcess(version, () => (isHealthy ? 10 : pick(durations)))),
   );
 
   let lastTick = 0;

@@ -1,10 +1,9 @@
 import { lockTableCql } from '../../../lib/backends/cassandra/index.js';
 import { createCassandraClient, keyspaceOf } from '../../support/clients/with-cassandra.js';
-import { listReleasesFrom } from '../../support/package/releases.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
 import { describeClaims } from './fleet/describe-claims.js';
 import { describeLocks } from './fleet/describe-locks.js';
-import { describeOperations, describeOtherKeys } from './fleet/describe-operations.js';
+import { describeOperations } from './fleet/describe-operations.js';
 import { countWaiters, useFleet } from './fleet/fleet.js';
 import { useRelease } from './fleet/use-release.js';
 
@@ -12,12 +11,12 @@ let server: Server;
 beforeAll(async () => void (server = await startServer('cassandra')), 300_000);
 afterAll(() => server.stop());
 
-describe.each(listReleasesFrom('8c7f4f6'))('a mixed fleet with release %s on Cassandra', (release) => {
-  const fleet = useFleet(useRelease(release), async () => {
+describe('a mixed fleet on Cassandra', () => {
+  const fleet = useFleet(useRelease(), async () => {
     const client = createCassandraClient(server.url);
     // Cassandra does not support concurrent schema changes, so the processes must not all create the table.
     await client.execute(lockTableCql(keyspaceOf(server.url)));
-    // The fleets of all releases use the same keys.
+    // The server of LOCKED_CASSANDRA_URL may have the records of an earlier run.
     await client.execute('TRUNCATE nestjs_locked');
     return {
       url: server.url,
@@ -31,8 +30,5 @@ describe.each(listReleasesFrom('8c7f4f6'))('a mixed fleet with release %s on Cas
 
   describeLocks(fleet, { hasQueue: true });
   describeOperations(fleet);
-  if (release !== '8c7f4f6') {
-    describeOtherKeys(fleet);
-    describeClaims(fleet);
-  }
+  describeClaims(fleet);
 });

@@ -1,14 +1,13 @@
 import { MongoClient } from 'mongodb';
-import { listReleasesFrom } from '../../support/package/releases.js';
 import { MongodbReplicaSet } from '../../support/servers/mongodb-replica-set.js';
 import { describeClaims } from './fleet/describe-claims.js';
 import { describeLocks } from './fleet/describe-locks.js';
-import { describeOperations, describeOtherKeys } from './fleet/describe-operations.js';
+import { describeOperations } from './fleet/describe-operations.js';
 import { countWaiters, DIRECTIONS, useFleet } from './fleet/fleet.js';
 import { useRelease } from './fleet/use-release.js';
 
-describe.each(listReleasesFrom('8c7f4f6'))('a mixed fleet with release %s on MongoDB', (release) => {
-  const fleet = useFleet(useRelease(release), async () => {
+describe('a mixed fleet on MongoDB', () => {
+  const fleet = useFleet(useRelease(), async () => {
     const server = await MongodbReplicaSet.start({ members: 1 });
     const client = new MongoClient(server.url);
     const records = client.db().collection<{ _id: string; text?: string }>('nestjs_locked');
@@ -24,10 +23,7 @@ describe.each(listReleasesFrom('8c7f4f6'))('a mixed fleet with release %s on Mon
 
   describeLocks(fleet, { hasQueue: true });
   describeOperations(fleet);
-  if (release !== '8c7f4f6') {
-    describeOtherKeys(fleet);
-    describeClaims(fleet);
-  }
+  describeClaims(fleet);
 
   describe.each(['guard', 'fencedUpdate'] as const)('%s()', (method) => {
     it.each(DIRECTIONS)('compares the token that a %s process stored in a %s process', async (first, second) => {

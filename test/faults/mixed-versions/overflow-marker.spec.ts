@@ -1,19 +1,22 @@
 // More processes wait for a key on MariaDB than its queue holds. Each Locker has its own connections, and stands for a
-// process of release 2228004 or of the present package.
+// process of the last release or of the present package.
 import { jest } from '@jest/globals';
 import type { Lease, Locker } from '../../../lib/core/index.js';
+import { allowWarnings } from '../../support/allow-warnings.js';
 import { SqlFixture } from '../../support/fixtures/sql.fixture.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { DIRECTIONS, type Version } from './fleet/fleet.js';
-import { createReleaseLoader, loadPresent } from './fleet/load-package.js';
-import { useRelease } from './fleet/use-release.js';
+import { loadPresent, useReleaseLoader } from './fleet/load-package.js';
+
+// Both versions notice the other copy of the package in this process.
+allowWarnings(/^NESTJS_LOCKED_COPIES /);
 
 /** The number of waiters that fit into a row. */
 const CAPACITY = 4;
 const OPTIONS = { lease: '60s', wait: '60s', handOver: false } as const;
 
-describe('the overflow marker in a mixed fleet with release 2228004', () => {
-  const loaders = { released: createReleaseLoader(useRelease('2228004')), present: loadPresent };
+describe('the overflow marker in a mixed fleet', () => {
+  const loaders = { released: useReleaseLoader(), present: loadPresent };
   const lockers: Locker[] = [];
   let fixture: SqlFixture;
 

@@ -1,5 +1,5 @@
-// What storage format 5 adds. A waiter that is not woken still gets the key by polling, so these tests observe the
-// notifications and the session locks. Each Locker has its own connections, and stands for a process.
+// How the versions wake each other's waiters. A waiter that is not woken still gets the key by polling, so these tests
+// observe the notifications and the session locks. Each Locker has its own connections, and stands for a process.
 import { jest } from '@jest/globals';
 import pg from 'pg';
 import { isBusy, type Lease, type Locker } from '../../../lib/core/index.js';
@@ -8,8 +8,7 @@ import { type Engine, SqlFixture } from '../../support/fixtures/sql.fixture.js';
 import { acquireOrFail, createAcquireRequest } from '../../support/fixtures/sqlite-lock-file.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { DIRECTIONS, type Version } from './fleet/fleet.js';
-import { createReleaseLoader, loadPresent } from './fleet/load-package.js';
-import { useRelease } from './fleet/use-release.js';
+import { loadPresent, useReleaseLoader } from './fleet/load-package.js';
 
 allowWarnings(/^NESTJS_LOCKED_COPIES /);
 
@@ -17,8 +16,8 @@ allowWarnings(/^NESTJS_LOCKED_COPIES /);
 const CAPACITY = 270;
 const OPTIONS = { lease: '60s', wait: '60s', handOver: false } as const;
 
-describe('waiters in a mixed fleet with release bd24dd5', () => {
-  const loaders = { released: createReleaseLoader(useRelease('bd24dd5')), present: loadPresent };
+describe('waiters in a mixed fleet', () => {
+  const loaders = { released: useReleaseLoader(), present: loadPresent };
   const lockers: Locker[] = [];
   let fixture: SqlFixture;
 

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { cp, mkdir, mkdtemp, realpath, rm, symlink, writeFile } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { cp, mkdir, mkdtemp, realpath, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { HAS_BETTER_SQLITE3 } from '../clients/sqlite-engines.js';
 
@@ -18,14 +18,8 @@ export class Project {
   /** @param tarball the output of `npm pack` for the version to install */
   static async fromTarball(tarball: string): Promise<Project> {
     const project = await Project.#create();
-    await mkdir(project.#package, { recursive: true });
-    await promisify(execFile)('tar', ['-xzf', tarball, '-C', project.#package, '--strip-components=1']);
-    return project;
-  }
-
-  static async fromWorkingTree(): Promise<Project> {
-    const project = await Project.#create();
-    await symlink(resolve('.'), project.#package, 'dir');
+    await mkdir(project.packageFolder, { recursive: true });
+    await promisify(execFile)('tar', ['-xzf', tarball, '-C', project.packageFolder, '--strip-components=1']);
     return project;
   }
 
@@ -35,7 +29,7 @@ export class Project {
     await mkdir(join(project.folder, 'node_modules'));
     await writeFile(join(project.folder, 'package.json'), '{ "type": "module" }');
     if (!HAS_BETTER_SQLITE3) {
-      // The programs of the releases load better-sqlite3 through TypeORM, which also searches the working directory.
+      // The program of the release loads better-sqlite3 through TypeORM, which also searches the working directory.
       const alias = join(project.folder, 'node_modules/better-sqlite3');
       await mkdir(alias);
       await writeFile(join(alias, 'index.js'), "module.exports = require('libsql');\n");
@@ -43,18 +37,18 @@ export class Project {
     return project;
   }
 
-  get #package(): string {
+  get packageFolder(): string {
     return join(this.folder, 'node_modules/nestjs-locked');
   }
 
   /** The declaration file of each subpath, as an ES module resolves it. */
   entries(): { readonly subpath: string; readonly file: string }[] {
-    const text = readFileSync(join(this.#package, 'package.json'), 'utf8');
+    const text = readFileSync(join(this.packageFolder, 'package.json'), 'utf8');
     const { exports } = JSON.parse(text) as { exports: Record<string, string | ExportTarget> };
     return Object.entries(exports).flatMap(([subpath, target]) => {
       if (typeof target === 'string') return [];
       const types = 'types' in target ? target.types : target.default.types;
-      return [{ subpath, file: join(this.#package, types) }];
+      return [{ subpath, file: join(this.packageFolder, types) }];
     });
   }
 

@@ -18,7 +18,7 @@ export type GrantCounts = readonly number[];
  * Runs several processes that increment one counter for `seconds`. Only a lock protects the counter.
  *
  * @param url the backend's URL. Several URLs of the same backend are assigned to the processes in rotation.
- * @param children the script of each process: {@link COUNTER_SCRIPT}, or a copy of it next to another version of the package
+ * @param children the script of each process, such as {@link COUNTER_SCRIPT}
  * @param minRate the grants per second and process below which the test fails as too slow
  * @throws if an update was lost, a process failed, or a token was not greater than the previous one
  */
@@ -44,7 +44,7 @@ export async function runCountersAndReaders(
   readers: readonly string[],
   seconds: number,
   minRate = 2.5,
-): Promise<{ readonly shares: GrantCounts; readonly turns: GrantCounts; readonly seen: readonly ReaderStats[] }> {
+): Promise<{ readonly shares: GrantCounts; readonly seen: readonly ReaderStats[] }> {
   const folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-counter-'));
   try {
     const counter = join(folder, 'counter');
@@ -68,7 +68,6 @@ export async function runCountersAndReaders(
     const counts = grants.map((perProcess) => perProcess.map(([count]) => count));
     return {
       shares: countShares(counts),
-      turns: countTurns(counts),
       seen: outputs.slice(children.length) as ReaderStats[],
     };
   } finally {
@@ -83,11 +82,6 @@ function countShares(counts: readonly (readonly number[])[]): GrantCounts {
   const from = Math.max(...counts.map(([first = 0]) => first));
   const until = Math.min(...counts.map((perProcess) => perProcess.at(-1) ?? 0));
   return counts.map((perProcess) => perProcess.filter((count) => count >= from && count <= until).length);
-}
-
-/** Counts how often each process took the key over from another one. Consecutive grants to one process count once. */
-function countTurns(counts: readonly (readonly number[])[]): GrantCounts {
-  return counts.map((perProcess) => perProcess.filter((count, i) => perProcess[i - 1] !== count - 1).length);
 }
 
 /** Asserts that no process was starved. The library does not promise round-robin order. */

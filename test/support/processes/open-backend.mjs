@@ -24,20 +24,10 @@ export async function openBackend(url) {
     case 'cassandra:':
       return (await import('nestjs-locked/cassandra')).cassandra({ url });
     case 'sqlite:':
-      return await openSqlBackend('sqlite', { file: url.slice('sqlite:'.length) }, url);
+      return (await import('nestjs-locked/sqlite')).sqlite({ file: url.slice('sqlite:'.length) });
     case 'postgres:':
-      return await openSqlBackend('postgres', { url, createTable: true }, url);
+      return (await import('nestjs-locked/postgres')).postgres({ url, createTable: true });
     default:
-      return await openSqlBackend('mysql', { url, createTable: true }, url);
-  }
-}
-
-async function openSqlBackend(name, options, url) {
-  try {
-    return (await import(`nestjs-locked/${name}`))[name](options);
-  } catch (error) {
-    // Specs also run version 0.1.0, which supports SQL databases only through TypeORM.
-    if (error.code !== 'ERR_PACKAGE_PATH_NOT_EXPORTED') throw error;
-    return (await import('nestjs-locked/typeorm')).typeorm({ url });
+      return (await import('nestjs-locked/mysql')).mysql({ url, createTable: true });
   }
 }

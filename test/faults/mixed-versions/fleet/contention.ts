@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { timeoutForRounds } from '../../../support/rounds.js';
+import { rounds, timeoutForRounds } from '../../../support/rounds.js';
 import type { Fleet } from './fleet.js';
 import type { Caller } from './worker.js';
 
@@ -91,7 +91,7 @@ function findStarved(fleet: Fleet, callers: readonly Caller[], sections: readonl
     const turns = order.filter((worker, i) => worker !== order[i - 1]);
     return fleet.workers.flatMap(({ name }) => {
       const count = turns.filter((worker) => worker === name).length;
-      return count < fleet.rounds('mixedFleetTurns') ? [`${name} had ${count} turns as ${role}`] : [];
+      return count < rounds('mixedFleetTurns') ? [`${name} had ${count} turns as ${role}`] : [];
     });
   });
 }

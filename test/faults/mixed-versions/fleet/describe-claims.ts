@@ -1,4 +1,4 @@
-import { timeoutForRounds } from '../../../support/rounds.js';
+import { rounds, timeoutForRounds } from '../../../support/rounds.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
 import { DIRECTIONS, type Fleet } from './fleet.js';
 import type { SerializedClaim, SerializedClaimResult } from './worker.js';
@@ -15,7 +15,7 @@ function expectGranted(result: SerializedClaimResult): SerializedClaim {
   return result.claim;
 }
 
-/** Defines the tests of claims, which storage format 4 adds. */
+/** Defines the tests of claims. */
 export function describeClaims(fleet: Fleet): void {
   describe.each(DIRECTIONS)('the claim of a %s process, in a %s process,', (first, second) => {
     const getWorkers = () => [fleet.of(first)[0], fleet.of(second)[0]] as const;
@@ -85,7 +85,7 @@ export function describeClaims(fleet: Fleet): void {
   it(
     'grants each claim to one owner when all processes request it concurrently',
     async () => {
-      for (let i = 0; i < fleet.rounds('mixedFleetJobs'); i++) {
+      for (let i = 0; i < rounds('mixedFleetJobs'); i++) {
         const results = await Promise.all(
           fleet.workers.map((worker) => worker.call('claim', `cart-${i}`, { owner: worker.name, ttl: '10m' })),
         );

@@ -1,4 +1,4 @@
-import { timeoutForRounds } from '../../../support/rounds.js';
+import { rounds, timeoutForRounds } from '../../../support/rounds.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
 import { contend, type Contention, findStaleToken } from './contention.js';
 import { DIRECTIONS, type Fleet } from './fleet.js';
@@ -147,7 +147,7 @@ export function describeLocks(fleet: Fleet, { hasQueue }: { readonly hasQueue: b
     it(
       'runs each task once when all processes call it concurrently',
       async () => {
-        for (let i = 0; i < fleet.rounds('mixedFleetJobs'); i++) {
+        for (let i = 0; i < rounds('mixedFleetJobs'); i++) {
           const ran = await Promise.all(fleet.workers.map((worker) => worker.call('once', `task-${i}`, {})));
           expect(ran.filter(Boolean)).toHaveLength(1);
         }
@@ -182,7 +182,7 @@ export function describeLocks(fleet: Fleet, { hasQueue }: { readonly hasQueue: b
     it(
       'run each tick once when the timers of all processes fire concurrently',
       async () => {
-        for (let i = 0; i < fleet.rounds('mixedFleetJobs'); i++) {
+        for (let i = 0; i < rounds('mixedFleetJobs'); i++) {
           const tick = FIRST_TICK + i * TICK_MS;
           const ticks = await Promise.all(fleet.workers.map((worker) => worker.call('runTick', 'settle', tick, {})));
           expect(ticks.flat()).toEqual([tick]);

@@ -1,7 +1,7 @@
 import { pollUntil } from '../../../support/timing/poll-until.js';
 import { DIRECTIONS, type Fleet } from './fleet.js';
 
-/** Defines the tests of heartbeats and the job catalogue, which storage format 3 adds. */
+/** Defines the tests of heartbeats and the job catalogue. */
 export function describeOperations(fleet: Fleet): void {
   describe('heartbeats', () => {
     it.each(DIRECTIONS)(
@@ -34,6 +34,17 @@ export function describeOperations(fleet: Fleet): void {
       },
       60_000,
     );
+
+    it.each(DIRECTIONS)('show a %s process the other keys of a call in a %s process', async (first, second) => {
+      const [[observer], [holder]] = [fleet.of(first), fleet.of(second)];
+      const [from, to, unrelated] = [`from-${first}`, `to-${first}`, `unrelated-${first}`];
+      await holder.call('acquire', unrelated, {});
+      await holder.call('acquireAll', [from, to]);
+      const getHolders = async (key: string) => (await observer.call('inspect', key)).holders;
+      await pollUntil('the holder is visible', async () => (await getHolders(to)).length > 0);
+      expect(await getHolders(from)).toMatchObject([{ pid: holder.pid, otherKeys: [to] }]);
+      for (const key of [from, unrelated]) expect(await holder.call('release', key)).toBe(true);
+    });
   });
 
   describe('the job catalogue', () => {
@@ -48,22 +59,6 @@ export function describeOperations(fleet: Fleet): void {
 
       expect(await fleet.of(second)[1].call('forgetJob', keys[1])).toBe(true);
       expect(await one.call('listJobs', prefix)).toEqual([keys[0]]);
-    });
-  });
-}
-
-/** Defines the tests of the field `call` in heartbeats, which storage format 4 adds. */
-export function describeOtherKeys(fleet: Fleet): void {
-  describe('the heartbeat of a call with several keys', () => {
-    it.each(DIRECTIONS)('shows a %s process the other keys of that call in a %s process', async (first, second) => {
-      const [[observer], [holder]] = [fleet.of(first), fleet.of(second)];
-      const [from, to, unrelated] = [`from-${first}`, `to-${first}`, `unrelated-${first}`];
-      await holder.call('acquire', unrelated, {});
-      await holder.call('acquireAll', [from, to]);
-      const getHolders = async (key: string) => (await observer.call('inspect', key)).holders;
-      await pollUntil('the holder is visible', async () => (await getHolders(to)).length > 0);
-      expect(await getHolders(from)).toMatchObject([{ pid: holder.pid, otherKeys: [to] }]);
-      for (const key of [from, unrelated]) expect(await holder.call('release', key)).toBe(true);
     });
   });
 }

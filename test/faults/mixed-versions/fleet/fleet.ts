@@ -1,10 +1,8 @@
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { PREVIOUS_RELEASE } from '../../../support/package/releases.js';
-import { rounds } from '../../../support/rounds.js';
+import type { Project } from '../../../support/package/project.js';
 import type { DedicatedBackend } from '../../../support/security/dedicated-backends.js';
 import { stopAll } from '../../../support/servers/start-together.js';
-import type { InstalledRelease } from './use-release.js';
 import { Worker, WORKER_SCRIPT } from './worker.js';
 
 export type Version = 'released' | 'present';
@@ -14,21 +12,17 @@ export const DIRECTIONS: readonly (readonly [Version, Version])[] = [
   ['present', 'released'],
 ];
 
-/** The repetitions of a test with a release before the previous one, in a quick run and in a full run. */
-const OLDER_RELEASE_ROUNDS = 10;
-
 export type FleetBackend = Pick<DedicatedBackend, 'url' | 'queueLength' | 'stop'>;
 
-/** Two processes of a release and two of the present package, which share one backend as in a rolling deployment. */
+/** Two processes of the last release and two of the present package, which share one backend as in a rolling deployment. */
 export interface Fleet {
   readonly backend: FleetBackend;
   readonly workers: readonly Worker[];
   of(version: Version): readonly [Worker, Worker];
-  rounds(name: 'mixedFleetTurns' | 'mixedFleetJobs'): number;
 }
 
 /** Runs a backend and a fleet for the tests of the enclosing block. */
-export function useFleet(getRelease: InstalledRelease, startBackend: () => Promise<FleetBackend>): Fleet {
+export function useFleet(getRelease: () => Project, startBackend: () => Promise<FleetBackend>): Fleet {
   let backend: FleetBackend;
   let pairs: Record<Version, readonly [Worker, Worker]>;
   const workers: Worker[] = [];
@@ -45,13 +39,9 @@ export function useFleet(getRelease: InstalledRelease, startBackend: () => Promi
     workers.push(...pairs.released, ...pairs.present);
 
     const modules = await Promise.all(workers.map((worker) => worker.call('start')));
-    const releasedPackage = join(getRelease().folder, 'node_modules/nestjs-locked');
+    const releasedPackage = getRelease().packageFolder;
     const packages = [releasedPackage, releasedPackage, '.', '.'];
     expect(modules).toEqual(packages.map((folder) => pathToFileURL(resolve(folder, 'dist/lib/core/index.js')).href));
-
-    // On SQLite, each process prepares the table of job records on first use. A 3d77914 process that finds the file
-    // busy at that moment never recovers, so the processes do it one at a time.
-    for (const worker of workers) await worker.call('jobStatus', 'unused');
   }, 300_000);
   afterAll(async () => {
     await stopAll(workers);
@@ -64,7 +54,6 @@ export function useFleet(getRelease: InstalledRelease, startBackend: () => Promi
     },
     workers,
     of: (version) => pairs[version],
-    rounds: (name) => (getRelease.release === PREVIOUS_RELEASE ? rounds(name) : OLDER_RELEASE_ROUNDS),
   };
 }
 

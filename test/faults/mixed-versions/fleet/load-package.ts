@@ -6,9 +6,9 @@ import type * as mysql from '../../../../lib/backends/sql/mysql/index.js';
 import type * as typeorm from '../../../../lib/backends/typeorm/index.js';
 import type * as core from '../../../../lib/core/index.js';
 import type * as fencing from '../../../../lib/fencing/index.js';
-import type { Project } from '../../../support/package/project.js';
+import { useRelease } from './use-release.js';
 
-/** The entry points by folder. A release has the present types, although it may lack some of the exports. */
+/** The entry points by folder. The release is given the present types. */
 interface EntryPoints {
   core: typeof core;
   fencing: typeof fencing;
@@ -24,6 +24,8 @@ export type PackageLoader = <Name extends keyof EntryPoints>(name: Name) => Prom
 
 export const loadPresent: PackageLoader = (name) => import(`../../../../lib/${name}/index.js`);
 
-export function createReleaseLoader(getRelease: () => Project): PackageLoader {
-  return (name) => import(join(getRelease().folder, 'node_modules/nestjs-locked/dist/lib', name, 'index.js'));
+/** Installs the last release for the tests of the enclosing block. */
+export function useReleaseLoader(): PackageLoader {
+  const getRelease = useRelease();
+  return (name) => import(join(getRelease().packageFolder, 'dist/lib', name, 'index.js'));
 }

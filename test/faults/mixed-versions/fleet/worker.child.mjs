@@ -86,7 +86,6 @@ const commands = {
   resumeTick: () => resumeTick(),
   jobStatus: (key) => locks.jobStatus(key),
 
-  // The commands below need release 8c7f4f6 or later.
   inspect: (key) => locks.inspect(key),
   revoke: (key, options) => locks.revoke(key, options),
   listJobs: async (prefix) => (await locks.jobs({ prefix })).map(({ key }) => key).sort(),
@@ -110,7 +109,6 @@ const commands = {
     }
   },
 
-  // The commands below need release 2228004 or later.
   claim: (key, options) => locks.claim(key, options),
   getClaim: (key) => locks.getClaim(key),
   releaseClaim: (key, owner, options) => locks.releaseClaim(key, owner, options),

@@ -1,0 +1,25 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Project } from '../../support/package/project.js';
+import { type Export, listExports } from './exports.js';
+
+/** The generated reference lists every export, and the upgrade steps name those that programs must stop using. */
+const OTHER_PAGES = /^(api\/|operations\/upgrading\.md$)/;
+/** The architecture page names this constant to explain the source. No page offers it to programs. */
+const INTERNAL_NAME = 'OPERATION_TIMEOUT_MS';
+const CODE = /^ *```.*?^ *```$|(`+)[^\n]+?\1/gms;
+const COMMENTS = /(^|\s)\/\/ .*/g;
+
+/** Lists the exports of the package in `project` whose names occur as code in that package's README or manual. */
+export function listDocumentedExports(project: Project): Export[] {
+  const docs = join(project.packageFolder, 'docs');
+  const pages = readdirSync(docs, { recursive: true, encoding: 'utf8' })
+    .filter((page) => page.endsWith('.md') && !OTHER_PAGES.test(page))
+    .map((page) => join(docs, page));
+
+  const code = [join(project.packageFolder, 'README.md'), ...pages]
+    .flatMap((page) => readFileSync(page, 'utf8').match(CODE) ?? [])
+    .join('\n');
+  const words = new Set(code.replace(COMMENTS, '').match(/\w+/g));
+  return listExports(project).filter(({ name }) => words.has(name) && name !== INTERNAL_NAME);
+}

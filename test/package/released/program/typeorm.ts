@@ -1,0 +1,115 @@
+// TypeORM: joined repositories, the manual forms of fencing, and the migrations and entities of the tables.
+import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
+import { join } from 'node:path';
+import { Injectable } from '@nestjs/common';
+import { TypeOrmModule } from '@nestjs/typeorm';
+import { Locked, Locker, LockService } from 'nestjs-locked';
+import {
+  CreateFences1767225600001,
+  CreateLocks1767225600000,
+  CreateLockTables1767225600003,
+  CreateMarks1767225600002,
+  currentTransaction,
+  fencedTransaction,
+  fencedUpdate,
+  fenceEntity,
+  lockEntity,
+  markEntity,
+  plainTransaction,
+  typeorm,
+} from 'nestjs-locked/typeorm';
+import { DataSource, type DataSourceOptions, EntitySchema, type Repository } from 'typeorm';
+import { FOLDER, MEMORY_URL, POSTGRES_URL, startApp } from './support.js';
+
+interface Item {
+  id: number;
+  stock: number;
+  fence: string | null;
+}
+
+const ITEM = new EntitySchema<Item>({
+  name: 'Item',
+  columns: {
+    id: { type: 'integer', primary: true },
+    stock: { type: 'integer' },
+    fence: { type: 'bigint', nullable: true },
+  },
+});
+
+@Injectable()
+class Stock {
+  readonly items: Repository<Item>;
+
+  constructor(dataSource: DataSource) {
+    this.items = dataSource.getRepository(ITEM);
+  }
+
+  @Locked('typeorm-item:<id>', { transaction: true })
+  async add(id: number, isValid: boolean): Promise<void> {
+    await this.save(id, isValid);
+    await currentTransaction().increment(ITEM, { id }, 'stock', 1);
+  }
+
+  async save(id: number, isValid: boolean): Promise<void> {
+    await this.items.save({ id, stock: 0 });
+    if (!isValid) throw new Error('Not valid.');
+  }
+}
+
+export async function useTypeOrm(): Promise<void> {
+  await useTransactions();
+
+  await useTables('migration', { migrations: [CreateLockTables1767225600003], migrationsRun: true });
+  await useTables('separate-migrations', {
+    migrations: [CreateLocks1767225600000, CreateFences1767225600001, CreateMarks1767225600002],
+    migrationsRun: true,
+  });
+  await useTables('entities', {
+    entities: [lockEntity('sqlite'), markEntity('sqlite'), fenceEntity('sqlite')],
+    synchronize: true,
+  });
+}
+
+async function useTransactions(): Promise<void> {
+  const orm = TypeOrmModule.forRoot({ type: 'postgres', url: POSTGRES_URL, entities: [ITEM], synchronize: true });
+  const app = await startApp({ backend: MEMORY_URL, joinRepositories: true }, { imports: [orm], providers: [Stock] });
+  const [stock, locks, dataSource] = [app.get(Stock), app.get(LockService), app.get(DataSource)];
+
+  await stock.add(1, true);
+  await rejects(stock.add(2, false), /Not valid/);
+
+  const save = (id: number, isValid: boolean): Promise<void> =>
+    locks.using('import', (lease) =>
+      fencedTransaction(dataSource, lease, { joinRepositories: true, isolation: 'SERIALIZABLE' }, () =>
+        stock.save(id, isValid),
+      ),
+    );
+  await save(3, true);
+  await rejects(save(4, false), /Not valid/);
+
+  await locks.using('restock', (lease) => fencedUpdate(dataSource.manager, ITEM, lease, { id: 3 }, { stock: 100 }));
+  const items = await plainTransaction(dataSource, (manager) => manager.find(ITEM, { order: { id: 'ASC' } }));
+  deepEqual(
+    items.map((item) => [item.id, item.stock]),
+    [
+      [1, 1],
+      [3, 100],
+    ],
+  );
+  await app.close();
+}
+
+async function useTables(
+  name: string,
+  options: Pick<DataSourceOptions, 'entities' | 'synchronize' | 'migrations' | 'migrationsRun'>,
+): Promise<void> {
+  const dataSource = new DataSource({ type: 'better-sqlite3', database: join(FOLDER, `${name}.db`), ...options });
+  await dataSource.initialize();
+  deepEqual(await dataSource.query('SELECT * FROM nestjs_locked, nestjs_locked_marks, nestjs_locked_fences'), []);
+
+  const locks = new Locker(typeorm({ dataSource }));
+  equal(await locks.using('order', () => 'done'), 'done');
+  ok((await locks.claim('cart', { owner: 'ann', ttl: '1h' })).claimed);
+  await locks.close();
+  await dataSource.destroy();
+}
