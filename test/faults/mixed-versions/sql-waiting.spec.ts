@@ -77,7 +77,7 @@ describe('waiters in a mixed fleet', () => {
       const backends = [(await connect('released')).backend, (await connect('present')).backend];
       const waiters = Array.from({ length: CAPACITY }, (_, i) => ({
         backend: backends[i % 2]!,
-        request: createAcquireRequest({ key: 'k', leaseMs: 60_000, mayWait: true }),
+        request: createAcquireRequest({ key: 'k', leaseMs: 60_000, mayWait: true, joinsQueue: true }),
       }));
       let hold = await acquireOrFail(backends[1]!, { key: 'k', leaseMs: 60_000 });
       for (const { backend, request } of waiters) expect(isBusy(await backend.acquire(request))).toBe(true);
