@@ -5,10 +5,16 @@ import { type Export, listExports } from './exports.js';
 
 /** The generated reference lists every export, and the upgrade steps name those that programs must stop using. */
 const OTHER_PAGES = /^(api\/|operations\/upgrading\.md$)/;
-/** The architecture page names this constant to explain the source. No page offers it to programs. */
-const INTERNAL_NAME = 'OPERATION_TIMEOUT_MS';
 const CODE = /^ *```.*?^ *```$|(`+)[^\n]+?\1/gms;
 const COMMENTS = /(^|\s)\/\/ .*/g;
+
+/** Whether the manual has the name of this export, but does not offer the export to programs. */
+function isFalseMatch({ subpath, name }: Export): boolean {
+  // The architecture page names this constant to explain the source.
+  if (name === 'OPERATION_TIMEOUT_MS') return true;
+  // The manual has this factory only in `nestjs-locked/sqlite`.
+  return name === 'sqlite' && subpath === './typeorm';
+}
 
 /** Lists the exports of the package in `project` whose names occur as code in that package's README or manual. */
 export function listDocumentedExports(project: Project): Export[] {
@@ -21,5 +27,7 @@ export function listDocumentedExports(project: Project): Export[] {
     .flatMap((page) => readFileSync(page, 'utf8').match(CODE) ?? [])
     .join('\n');
   const words = new Set(code.replace(COMMENTS, '').match(/\w+/g));
-  return listExports(project).filter(({ name }) => words.has(name) && name !== INTERNAL_NAME);
+  return listExports(project)
+    .filter(({ name }) => words.has(name))
+    .filter((entry) => !isFalseMatch(entry));
 }
