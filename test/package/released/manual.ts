@@ -12,7 +12,7 @@ const COMMENTS = /(^|\s)\/\/ .*/g;
 function isFalseMatch({ subpath, name }: Export): boolean {
   // The architecture page names this constant to explain the source.
   if (name === 'OPERATION_TIMEOUT_MS') return true;
-  // The manual has this factory only in `nestjs-locked/sqlite`.
+  // The manual links this factory only to `nestjs-locked/sqlite`, and never imports it from here.
   return name === 'sqlite' && subpath === './typeorm';
 }
 
