@@ -1,0 +1,5 @@
+import { describeStoredData } from './describe-stored-data.js';
+
+describe('stored data on mongodb', () => {
+  describeStoredData('mongodb');
+});
