@@ -1,5 +1,5 @@
 import { isBusy } from '../../../lib/core/contract/backend.js';
-import { OPERATION_TIMEOUT_MS } from '../../../lib/core/index.js';
+import { OPERATION_TIMEOUT_MS } from '../../../lib/core/contract/deadline.js';
 import type { Clock } from '../../../lib/core/time/clock.js';
 import type { Call } from '../../support/core/faulty-backend.js';
 import type { CallObserver } from './network.js';

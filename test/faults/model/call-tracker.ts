@@ -1,5 +1,6 @@
 import type { Clock } from '../../../lib/core/time/clock.js';
-import { isLockError, OPERATION_TIMEOUT_MS } from '../../../lib/core/index.js';
+import { OPERATION_TIMEOUT_MS } from '../../../lib/core/contract/deadline.js';
+import { isLockError } from '../../../lib/core/index.js';
 import type { CallOptions } from './commands.js';
 import type { ModelClient } from './model-runner.js';
 import { MAX_LATENCY_MS } from './network.js';

@@ -1,5 +1,6 @@
 import type { LockBackend } from '../../../lib/core/contract/backend.js';
-import { Locker, OPERATION_TIMEOUT_MS } from '../../../lib/core/index.js';
+import { OPERATION_TIMEOUT_MS } from '../../../lib/core/contract/deadline.js';
+import { Locker } from '../../../lib/core/index.js';
 import { MemoryBackend } from '../../../lib/backends/memory/index.js';
 import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
 import { createSeededRandom } from '../../support/random.js';

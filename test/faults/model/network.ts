@@ -1,4 +1,5 @@
-import { LockBackendError, OPERATION_TIMEOUT_MS } from '../../../lib/core/index.js';
+import { OPERATION_TIMEOUT_MS } from '../../../lib/core/contract/deadline.js';
+import { LockBackendError } from '../../../lib/core/index.js';
 import type { Clock } from '../../../lib/core/time/clock.js';
 import { type Call, type Fault, never, type Operation, pause } from '../../support/core/faulty-backend.js';
 import type { CommandOf, FaultEffect } from './commands.js';

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type LockBackend, Locker } from '../../../lib/core/index.js';
+import { Locker } from '../../../lib/core/index.js';
 import { openBackend } from '../../support/processes/open-backend.mjs';
 
 const PERMIT = { permits: 2 } as const;
@@ -14,7 +14,7 @@ const MAX_ANSWER_MS = 2_500;
  */
 export async function tryAfterHandover(url: string): Promise<string[]> {
   // The default `handOver.time` would make the handover depend on the speed of the machine.
-  const open = async () => new Locker((await openBackend(url)) as LockBackend, { handOver: { time: '1m' } });
+  const open = async () => new Locker(await openBackend(url), { handOver: { time: '1m' } });
   const [remote, local] = [await open(), await open()];
   const attempt = (): Promise<string> =>
     Promise.race([

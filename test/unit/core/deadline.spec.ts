@@ -1,5 +1,5 @@
 import { deadlineOf, driftMs, marginMs, renewEveryMs, renewTimeoutMs } from '../../../lib/core/contract/deadline.js';
-import { parseDuration } from '../../../lib/core/index.js';
+import { parseDuration } from '../../../lib/core/contract/duration.js';
 
 describe('lease timing', () => {
   test.each([
