@@ -117,6 +117,17 @@ export const CASES: Readonly<Record<string, Cases>> = {
     invalid: [],
   },
 
+  'a literal that `onBusy` returns': {
+    valid: KEYS.flatMap(([key, work]) => [
+      assign(`locks.using(${key}, { onBusy: () => 'busy' }, ${work})`, "Done | 'busy'"),
+      assign(`locks.using(${key}, { onBusy: () => ({ status: 'busy' }) }, ${work})`, "Done | { status: 'busy' }"),
+      assign(`locks.using(${key}, { onBusy: async ({ code }) => [0, code] }, ${work})`, 'Done | [number, string]'),
+    ]),
+    invalid: KEYS.map(([key, work]) =>
+      assign(`locks.using(${key}, { onBusy: () => 'down' }, ${work})`, "Done | 'busy'"),
+    ),
+  },
+
   // An explicit type argument turns off the inference of the others, so the compiler must refuse a fallback.
   'an explicit type argument': {
     valid: [
