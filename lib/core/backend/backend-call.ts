@@ -13,17 +13,19 @@ export class BackendCall<T> {
   #handlers: CallHandlers<T> | undefined;
   #timer: ClockTimer | undefined;
 
+  /** @param check Runs when the backend has replied or failed. An error that it throws replaces that outcome. */
   constructor(
     private readonly backend: string,
     private readonly operation: string,
     private readonly key: string | undefined,
     reply: Promise<T>,
     handlers: CallHandlers<T>,
+    private readonly check?: () => void,
   ) {
     this.#handlers = handlers;
     reply.then(
-      (value) => this.#settle()?.resolve(value),
-      (cause: unknown) => this.#settle()?.reject(toLockError(backend, operation, key, cause)),
+      (value) => this.#settleChecked()?.resolve(value),
+      (cause: unknown) => this.#settleChecked()?.reject(toLockError(backend, operation, key, cause)),
     );
   }
 
@@ -39,6 +41,19 @@ export class BackendCall<T> {
     };
 
     this.#timer = clock.startTimeout(timeoutMs, failWithTimeout);
+  }
+
+  /** Like {@link #settle}, but if the check fails, rejects the call and returns `undefined`. */
+  #settleChecked(): CallHandlers<T> | undefined {
+    const handlers = this.#settle();
+
+    try {
+      this.check?.();
+      return handlers;
+    } catch (error) {
+      handlers?.reject(toLockError(this.backend, this.operation, this.key, error));
+      return undefined;
+    }
   }
 
   /** Cancels the timeout and returns the handlers, or `undefined` if the call has already settled. */

@@ -52,6 +52,11 @@ export class BackendClient {
   readonly requestClock: RequestClock;
   /** Only on a compare-and-swap backend. */
   readonly admission: Admission | undefined;
+  /**
+   * Runs before a request, and again after it, because the request itself may connect and examine the server. The
+   * acquire loop abandons a grant that is then refused.
+   */
+  readonly #checkFindings = (): void => this.strict?.checkFindings(this.backend);
   #closed = false;
   #remainingChecks: Promise<unknown> | undefined;
 
@@ -74,8 +79,8 @@ export class BackendClient {
    */
   acquire(request: KeyQueueRequest, handlers: AcquireHandlers): void {
     const { key } = request;
-    const reply = this.#send(key, () => this.#checked(() => this.backend.acquire(request)));
-    const call = new BackendCall(this.backend.name, 'acquire', key, reply, handlers);
+    const reply = this.#send(key, () => this.backend.acquire(request), this.#checkFindings);
+    const call = new BackendCall(this.backend.name, 'acquire', key, reply, handlers, this.#checkFindings);
     if (this.backend.hasTimeouts) return;
 
     const startTimeout = (): void => {
@@ -191,7 +196,7 @@ export class BackendClient {
   /** @throws LockOptionsError if the backend does not support marks */
   readMark(key: string): Promise<ReadMark> {
     const marks = this.#requireMarks(key);
-    return this.#call('marks.read', key, () => this.#checked(() => marks.read(key)));
+    return this.#call('marks.read', key, () => marks.read(key), this.#checkFindings);
   }
 
   replaceMark(key: string, expected: string | undefined, text: string, keepMs?: number): Promise<boolean> {
@@ -205,9 +210,12 @@ export class BackendClient {
   }
 
   async ping(namespace: string): Promise<void> {
-    await this.#call('ping', undefined, () => this.#checked(() => this.backend.ping(namespace)));
+    await this.#call('ping', undefined, () => this.backend.ping(namespace), this.#checkFindings);
     const pending = this.strict && getFindings(this.backend).pending;
-    if (pending) await this.#checked(() => (this.#remainingChecks ??= withTimeout(pending, this.timeoutMs)));
+    if (!pending) return;
+
+    await (this.#remainingChecks ??= withTimeout(pending, this.timeoutMs));
+    this.#checkFindings();
   }
 
   /** Whether the server is known to refuse writes. */
@@ -255,14 +263,6 @@ export class BackendClient {
     return this.#call('admits', key, () => hold.admits?.() ?? Promise.resolve(false));
   }
 
-  /** The request itself may connect and examine the server. The acquire loop abandons a grant that is then refused. */
-  #checked<T>(request: () => Promise<T>): Promise<T> {
-    const { strict, backend } = this;
-    if (!strict) return request();
-    strict.checkFindings(backend);
-    return Promise.resolve(request()).finally(() => strict.checkFindings(backend));
-  }
-
   #requireMarks(key: string): MarkStore {
     const { marks, name } = this.backend;
     if (marks) return marks;
@@ -270,11 +270,12 @@ export class BackendClient {
     throw new LockOptionsError('backend', message, { key, backend: name });
   }
 
-  #send<T>(key: string | undefined, call: () => Promise<T>): Promise<T> {
+  #send<T>(key: string | undefined, call: () => Promise<T>, check?: () => void): Promise<T> {
     // A request to a closed backend would reopen its connections.
     if (this.#closed) return Promise.reject(new LockShutdownError({ key, backend: this.backend.name }));
 
     try {
+      check?.();
       // A custom backend may return a plain value instead of a promise.
       // If it uses the application's DataSource, its queries must not join the caller's transaction.
       return Promise.resolve(runWithoutCaller(call));
@@ -284,15 +285,21 @@ export class BackendClient {
   }
 
   /** Not for a release: if its first copy was applied, the reply to a second would report the lease as lost. */
-  #call<T>(operation: string, key: string | undefined, call: () => Promise<T>): Promise<T> {
+  #call<T>(operation: string, key: string | undefined, call: () => Promise<T>, check?: () => void): Promise<T> {
     return this.requestClock.repeatIfBlocked(() => {
-      const reply = this.#send(key, call);
-      return new Promise<T>((resolve, reject) => this.#forwardReply(operation, key, reply, { resolve, reject }));
+      const reply = this.#send(key, call, check);
+      return new Promise<T>((resolve, reject) => this.#forwardReply(operation, key, reply, { resolve, reject }, check));
     });
   }
 
-  #forwardReply<T>(operation: string, key: string | undefined, reply: Promise<T>, handlers: CallHandlers<T>): void {
-    const call = new BackendCall(this.backend.name, operation, key, reply, handlers);
+  #forwardReply<T>(
+    operation: string,
+    key: string | undefined,
+    reply: Promise<T>,
+    handlers: CallHandlers<T>,
+    check?: () => void,
+  ): void {
+    const call = new BackendCall(this.backend.name, operation, key, reply, handlers, check);
     // The backend's own timeouts cover only requests for a key.
     if (key === undefined || !this.backend.hasTimeouts) call.startTimeout(this.requestClock, this.timeoutMs);
   }
