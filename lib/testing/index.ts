@@ -7,4 +7,4 @@
 export type { BackendFixture } from './conformance/backend-fixture.js';
 export { describeLockBackend, type SuiteRunner } from './conformance/describe-lock-backend.js';
 export { FakeClock } from './fakes/fake-clock.js';
-export { bindLocks, FakeLocks, provideFakeLocks } from './fakes/fake-locks.js';
+export { bindLocks, FakeLocks, type FakeLocksOptions, provideFakeLocks } from './fakes/fake-locks.js';

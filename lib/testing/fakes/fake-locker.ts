@@ -3,6 +3,7 @@ import { toStoreKey } from '../../core/contract/key.js';
 import type { Lease } from '../../core/lease/lease.js';
 import type { LeaseSet } from '../../core/lease/lease-set.js';
 import { Locker } from '../../core/locker.js';
+import type { LockerOptions } from '../../core/locker-options.js';
 import type { CallOptions, JobOptions, Settings, Taken } from '../../core/contract/options.js';
 import { handleRefusal } from '../../core/call/call-outcome.js';
 import { getProbe, type LockerProbe, setProbe } from '../../core/locker-probe.js';
@@ -23,11 +24,11 @@ type Keys = string | readonly string[];
  */
 export class FakeLocker extends Locker {
   constructor(
-    name: string,
+    options: LockerOptions,
     private readonly keys: FakeKeys,
     readonly fake = new FakeBackend(keys),
   ) {
-    super(fake, { name });
+    super(fake, options);
     ignorePresets(this);
     allowDirectCalls(this);
     const probe = getProbe(this);

@@ -1,4 +1,5 @@
 import type { Provider } from '@nestjs/common';
+import { assertKnownOptions } from '../../core/contract/option-checks.js';
 import { bindLockService } from '../../nest/invocation/lock.binding.js';
 import { getLocksToken } from '../../nest/decorators/inject-locks.decorator.js';
 import { DEFAULT_BACKEND } from '../../nest/metadata/default-backend.js';
@@ -7,6 +8,12 @@ import { FakeKeys } from './fake-backend.js';
 import { discoverJobs } from './fake-jobs.js';
 import { FakeLocker } from './fake-locker.js';
 import { FakeTransactionRunner } from './fake-transactions.js';
+
+/** Options of {@link provideFakeLocks} and {@link FakeLocks}. */
+export interface FakeLocksOptions {
+  /** The `strict` option of your `LockModule`, so that tests refuse what the application refuses. Default: `true`. */
+  readonly strict?: boolean | { readonly allow: readonly string[] } | undefined;
+}
 
 /** The instances that were passed to {@link bindLocks}, for the lock service of each `FakeLocks`. */
 const boundInstances = new WeakMap<LockService, Set<object>>();
@@ -38,10 +45,14 @@ export class FakeLocks {
   readonly #keys = new FakeKeys();
   readonly #lockers: readonly FakeLocker[];
 
-  /** @param stores the names of any backends in addition to the default backend */
-  constructor(...stores: string[]) {
-    const names = [DEFAULT_BACKEND, ...stores];
-    this.#lockers = names.map((name) => new FakeLocker(name, this.#keys));
+  /**
+   * @param args the names of any backends in addition to the default backend, followed by any options
+   * @throws LockOptionsError if an option is unknown or invalid
+   */
+  constructor(...args: string[] | [...backends: string[], options: FakeLocksOptions]) {
+    const { backends, options } = parseArguments(args);
+    const names = [DEFAULT_BACKEND, ...backends];
+    this.#lockers = names.map((name) => new FakeLocker({ ...options, name }, this.#keys));
     const lockersByName = new Map(this.#lockers.map((locker) => [locker.name, locker]));
     this.locks = new LockService(lockersByName, DEFAULT_BACKEND, new FakeTransactionRunner());
     const bound = new Set<object>();
@@ -97,10 +108,12 @@ export class FakeLocks {
  * Creates fake locks for a testing module: call `const fake = provideFakeLocks();`, then use
  * `providers: [OrderService, ...fake.providers]`.
  *
- * @param stores the names of any backends in addition to the default backend
+ * @param args the names of any backends in addition to the default backend, followed by any options, as in
+ * `provideFakeLocks('shared', { strict: { allow: ['key-spelling'] } })`
+ * @throws LockOptionsError if an option is unknown or invalid
  */
-export function provideFakeLocks(...stores: string[]): FakeLocks {
-  return new FakeLocks(...stores);
+export function provideFakeLocks(...args: string[] | [...backends: string[], options: FakeLocksOptions]): FakeLocks {
+  return new FakeLocks(...args);
 }
 
 /**
@@ -114,4 +127,16 @@ export function bindLocks<T extends object>(instance: T, locks: FakeLocks | Lock
   bindLockService(instance, service);
   boundInstances.get(service)?.add(instance);
   return instance;
+}
+
+function parseArguments(args: readonly (string | FakeLocksOptions)[]): {
+  backends: string[];
+  options: FakeLocksOptions;
+} {
+  const last = args.at(-1);
+  // Each Locker validates its name.
+  if (typeof last !== 'object') return { backends: args as string[], options: {} };
+
+  assertKnownOptions(last, ['strict']);
+  return { backends: args.slice(0, -1) as string[], options: last };
 }
