@@ -53,20 +53,20 @@ describe('startup', () => {
   /** An imitation of a database that is down. */
   const refuse = () => Promise.reject(new Error('unused'));
   const transactions = { client: {}, transaction: refuse, query: refuse };
-  const start = async (metadata: ModuleMetadata, options: LockModuleOptions = { strict: true }) => {
+  const start = async (metadata: ModuleMetadata, options: LockModuleOptions = {}) => {
     const backend = memory({ singleProcess: true });
     const app = await boot(metadata, { backend, transactions: transactions as AnyTransactionClient, ...options });
     await app.close();
   };
 
-  it('accepts a singleton under `strict`', async () => {
+  it('accepts a singleton', async () => {
     await expect(start({ providers: [define()] })).resolves.toBeUndefined();
   });
 
   it.each<[object, LockModuleOptions, string]>([
-    [BATCH, {}, 'of Shop.sell requires `strict: true`'],
-    [{ ...BATCH, wait: 0 }, { strict: true }, 'requires a `wait` above 0'],
-    [BATCH, { strict: true, wait: 0 }, 'requires a `wait` above 0'],
+    [BATCH, { strict: false }, 'of Shop.sell is not allowed with `strict: false`'],
+    [{ ...BATCH, wait: 0 }, {}, 'requires a `wait` above 0'],
+    [BATCH, { wait: 0 }, 'requires a `wait` above 0'],
   ])('refuses %j in a module with %j', async (options, module, problem) => {
     await expect(start({ providers: [define(options)] }, module)).rejects.toThrow(problem);
   });
