@@ -2,6 +2,7 @@ import { memory } from './memory/index.js';
 import type { LockBackend } from '../core/contract/backend.js';
 import { throwDriverLoadError } from '../core/backend/driver-package.js';
 import { LockOptionsError } from '../core/contract/errors.js';
+import { cleanUrl } from '../core/backend/url-parts.js';
 
 /** The URL, and any further options of the backend's factory. The factory validates them. */
 type UrlOptions = { readonly url: string };
@@ -29,14 +30,14 @@ const LOADERS: Readonly<Record<string, BackendLoader>> = {
 };
 
 /**
- * Creates the backend for a URL. Surrounding white space is ignored, such as the carriage return of a `.env` file.
+ * Creates the backend for a URL. Line breaks and surrounding white space are ignored, such as the carriage return of a `.env` file.
  *
  * @param options options of the backend's factory that a URL cannot express, such as the `prefix` of Redis
  * @throws LockOptionsError if the scheme is unknown, the driver is not installed, or the URL is malformed. The message
  * never includes the URL, which may contain a password.
  */
 export async function loadBackend(text: string, options: object = {}): Promise<LockBackend> {
-  const url = text.trim();
+  const url = cleanUrl(text);
   const scheme = /^([a-z][a-z0-9+.-]*):/i.exec(url)?.[1]?.toLowerCase();
   const supported = Object.keys(LOADERS).map((name) => `${name}:`);
   const load = scheme !== undefined && Object.hasOwn(LOADERS, scheme) ? LOADERS[scheme] : undefined;

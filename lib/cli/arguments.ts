@@ -48,7 +48,7 @@ export class Arguments {
   /** Returns the duration in ms. Only `0` needs no unit. */
   getDuration(name: string, bounds?: DurationBounds): number | undefined {
     const text = this.getText(name);
-    return text === undefined ? undefined : parseDuration(`--${name}`, text === '0' ? 0 : text, bounds);
+    return text === undefined ? undefined : parseDuration(`--${name}`, text, bounds);
   }
 
   /** @throws CliError if there are more than `max` operands */

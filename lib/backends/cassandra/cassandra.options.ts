@@ -9,6 +9,7 @@ import { CassandraAdapter } from './cassandra.adapter.js';
 import { borrowClient, type Connection, type Driver, OwnClient } from './cassandra.connection.js';
 import { buildStatements } from './cassandra.statements.js';
 import { parseCassandraUrl } from './cassandra.url.js';
+import { convertBooleanText } from '../../core/contract/option-text.js';
 
 /** Options for `cassandra()`. Set either `url` or `client`. The other options override the values in the URL. */
 export interface CassandraLockOptions extends CompareAndSwapOptions {
@@ -89,13 +90,13 @@ export function createCassandraAdapter(given: CassandraLockOptions, driver: Driv
   }
 
   const [connection, options] = given.client === undefined ? fromUrl(given, driver) : fromClient(given.client, given);
-  const { keyspace, table, createTable = false, serialConsistency = 'SERIAL' } = options;
+  const { keyspace, table, serialConsistency = 'SERIAL' } = options;
 
   if (keyspace === undefined) {
     throw new LockOptionsError('keyspace', "is required. Set it here, in the URL's path, or on the client.");
   }
 
-  parseBoolean('createTable', createTable);
+  const createTable = parseBoolean('createTable', options.createTable ?? false);
   const isLocal = parseChoice('serialConsistency', serialConsistency, ['SERIAL', 'LOCAL_SERIAL']) === 'LOCAL_SERIAL';
   const statements = buildStatements(keyspace, table);
   return new CassandraAdapter(driver, connection, { statements, createTable, isLocal });
@@ -121,7 +122,8 @@ function fromUrl(given: CassandraLockOptions, driver: Driver): Source {
   return [new OwnClient(driver, { ...target, localDataCenter, tls: parseTls(options.tls) }), options];
 }
 
-function parseTls(tls: unknown = false): ConnectionOptions | undefined {
+function parseTls(given: unknown = false): ConnectionOptions | undefined {
+  const tls = convertBooleanText(given);
   if (typeof tls === 'boolean') return tls ? {} : undefined;
   if (typeof tls === 'object' && tls !== null) return tls;
   throw new LockOptionsError('tls', 'must be true, false or the options of tls.connect().');

@@ -1,4 +1,4 @@
-import { decodeUrlPart, parseHostAndPort } from '../../core/backend/url-parts.js';
+import { cleanUrl, decodeUrlPart, parseHostAndPort } from '../../core/backend/url-parts.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
 
 const URL_PATTERN =
@@ -31,7 +31,7 @@ export interface CassandraTarget {
  * characters can end up in any part.
  */
 export function parseCassandraUrl(url: string): CassandraTarget {
-  const { user, password = '', hosts, keyspace, query = '' } = URL_PATTERN.exec(url.trim())?.groups ?? {};
+  const { user, password = '', hosts, keyspace, query = '' } = URL_PATTERN.exec(cleanUrl(url))?.groups ?? {};
   if (hosts === undefined) throw invalidUrlError(`is not a valid Cassandra URL. ${ENCODING_HINT}`);
   const nodes = hosts.split(',').map(parseNode);
   const [port = DEFAULT_PORT, otherPort] = new Set(nodes.flatMap((node) => (Number.isNaN(node.port) ? [] : node.port)));

@@ -15,7 +15,7 @@ import type {
   StoredHold,
   Wish,
 } from '../../core/contract/backend.js';
-import { assertKnownOptions } from '../../core/contract/option-checks.js';
+import { assertKnownOptions, parseBoolean } from '../../core/contract/option-checks.js';
 import { type Clock, systemClock } from '../../core/time/clock.js';
 import { deadlineOf } from '../../core/contract/deadline.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
@@ -46,8 +46,8 @@ const singleProcessBackends = new WeakSet<LockBackend>();
  */
 export function memory(options: MemoryOptions = {}): LockBackend {
   assertKnownOptions(options, ['singleProcess', 'clock']);
-  const { singleProcess = false, clock } = options;
-  if (typeof singleProcess !== 'boolean') throw new LockOptionsError('singleProcess', 'must be true or false.');
+  const { clock } = options;
+  const singleProcess = parseBoolean('singleProcess', options.singleProcess ?? false);
 
   if (clock !== undefined && typeof (clock as Clock | null)?.mono !== 'function') {
     throw new LockOptionsError('clock', 'must be a Clock: an object with mono(), wall() and setTimer().');

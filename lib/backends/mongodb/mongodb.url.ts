@@ -2,6 +2,7 @@ import type { MongoClient, MongoClientOptions } from 'mongodb';
 import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { TIMEOUT_SHARES } from '../../core/contract/timeout-shares.js';
+import { cleanUrl } from '../../core/backend/url-parts.js';
 
 export type MongoClientClass = new (url: string, options: MongoClientOptions) => MongoClient;
 
@@ -27,7 +28,7 @@ function getDefaults(timeoutMs: number): MongoClientOptions {
  */
 export function createClient(Client: MongoClientClass, text: unknown, timeoutMs = OPERATION_TIMEOUT_MS): MongoClient {
   // The driver accepts only a lower-case scheme.
-  const url = typeof text === 'string' ? text.trim().replace(/^[^:]*/, (scheme) => scheme.toLowerCase()) : '';
+  const url = typeof text === 'string' ? cleanUrl(text).replace(/^[^:]*/, (scheme) => scheme.toLowerCase()) : '';
 
   if (!/^mongodb(\+srv)?:\/\//.test(url)) {
     throw new LockOptionsError('url', 'must start with mongodb:// or mongodb+srv://.');

@@ -1,9 +1,8 @@
-/** Whitespace and format characters. They often come from an environment file, such as one with Windows line endings. */
+/** White space and format characters. They often come from text that was copied from a web page. */
 const INVISIBLE = /[\s\p{Cf}]/gu;
 /** The same, except for a space between the number and the unit. */
-const MISPLACED_INVISIBLE = /^ | $|[^\S ]|\p{Cf}/u;
+const MISPLACED_INVISIBLE = /[^\S ]|\p{Cf}/u;
 const CHARACTER_NAMES = new Map([
-  [' ', 'a space'],
   ['\t', 'a tab'],
   ['\r', 'a carriage return'],
   ['\n', 'a line break'],
@@ -22,7 +21,7 @@ export function describeInvalidDuration(text: string, isAccepted: (text: string)
       ? `Write '${corrections.join("' or '")}'.`
       : `Write a number ${text.includes(',') ? 'without a comma ' : ''}and a unit, such as '1.5s'.`;
   if (visible === '') return `is empty. ${advice}`;
-  const misplaced = MISPLACED_INVISIBLE.exec(text);
+  const misplaced = MISPLACED_INVISIBLE.exec(text.trim());
   const ending = `got ${JSON.stringify(text)}. ${advice}`;
   if (misplaced) return `has ${describeCharacter(misplaced)}, ${ending}`;
   if (!hasUnit) return `needs a unit, ${ending}`;

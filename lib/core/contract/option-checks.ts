@@ -1,6 +1,7 @@
 /* The checks that all options share: of their names, and of simple values. Each throws a LockOptionsError. */
 
 import { LockOptionsError } from './errors.js';
+import { convertBooleanText, convertCountText } from './option-text.js';
 
 /**
  * Checks that `options` is an object without unknown properties, which are usually typos.
@@ -46,8 +47,9 @@ export function assertObject(option: string, value: unknown): asserts value is o
   if (typeof value !== 'object' || value === null) throw new LockOptionsError(option, 'must be an object.');
 }
 
-/** Converts nothing, because the text 'false' from an environment variable or a query would count as true. */
-export function parseBoolean(option: string, value: unknown): boolean {
+/** Use the result in place of the option, which may be the text 'false'. */
+export function parseBoolean(option: string, given: unknown): boolean {
+  const value = convertBooleanText(given);
   if (typeof value === 'boolean') return value;
   throw new LockOptionsError(option, 'must be true or false.');
 }
@@ -57,8 +59,9 @@ export function parseString(option: string, value: unknown): string {
   throw new LockOptionsError(option, 'must be a string.');
 }
 
-/** Both limits are inclusive. */
-export function parseInteger(option: string, value: unknown, min: number, max = Number.MAX_SAFE_INTEGER): number {
+/** Both limits are inclusive. Use the result in place of the option, which may be a text. */
+export function parseInteger(option: string, given: unknown, min: number, max = Number.MAX_SAFE_INTEGER): number {
+  const value = convertCountText(given);
   if (typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max) return value;
   const range = max < Number.MAX_SAFE_INTEGER ? `from ${min} to ${max}` : `of at least ${min}`;
   throw new LockOptionsError(option, `must be a whole number ${range}.`);

@@ -11,6 +11,7 @@ import {
   parseInteger,
   parseString,
 } from './option-checks.js';
+import { isTurnedOff } from './option-text.js';
 
 export const DEFAULT_SETTINGS: Settings = {
   waitMs: 15_000,
@@ -47,7 +48,7 @@ const OPTION_PARSERS: Readonly<Record<keyof UsingOptions | keyof UnavailableOpti
   label: (value) => ({ label: parseString('label', value) }),
   method: (value) => ({ method: parseString('method', value) }),
   warnAfter: (value) => ({
-    warnAfterMs: value === false ? Infinity : parseDuration('warnAfter', value, { min: 1_000 }),
+    warnAfterMs: isTurnedOff(value) ? Infinity : parseDuration('warnAfter', value, { min: 1_000 }),
   }),
   reentrant: (value) => ({ reentrant: parseBoolean('reentrant', value) }),
   onBusy: (value) => parseFallback('onBusy', value),
@@ -109,7 +110,7 @@ const HAND_OVER_PARSERS: Readonly<Record<keyof HandOver, OptionParser>> = {
 };
 
 function parseHandOver(value: unknown): Partial<Settings> {
-  if (value === false) return { turns: 1, handOverMs: 0 };
+  if (isTurnedOff(value)) return { turns: 1, handOverMs: 0 };
 
   if (typeof value === 'object' && value !== null) {
     return parseOptions(value, HAND_OVER_PARSERS, 'handOver') ?? {};

@@ -53,19 +53,20 @@ export function instrument(
 ): LockInstrumentation {
   const ownOptionNames = ['metrics', 'spans', 'meterProvider', 'tracerProvider', 'attributes'];
   assertKnownOptions(options, [...ownOptionNames, ...METRICS_OPTION_NAMES]);
-  for (const name of ['metrics', 'spans'] as const) parseBoolean(name, options[name] ?? true);
+  const hasMetrics = parseBoolean('metrics', options.metrics ?? true);
+  const hasSpans = parseBoolean('spans', options.spans ?? true);
   const settings = parseMetricsOptions(options);
   const { meterProvider = metrics, tracerProvider = trace, attributes = {} } = options;
   const parts: LockInstrumentation[] = [];
 
-  if (options.metrics !== false) {
+  if (hasMetrics) {
     const meter = meterProvider.getMeter(SCOPE);
     // Unlike a tracer, a meter does not start to work when the SDK starts later.
     if (meter === createNoopMeter()) warn('metrics-no-provider', NO_METER_PROVIDER);
     parts.push(recordMetrics(lockers, meter, attributes, settings, declared));
   }
 
-  if (options.spans !== false) {
+  if (hasSpans) {
     parts.push(attach(lockers, traceCalls(tracerProvider.getTracer(SCOPE), attributes), () => undefined));
   }
 

@@ -75,11 +75,11 @@ export function Leader(key: string, { backend = DEFAULT_BACKEND, disabled = fals
       );
     }
 
-    withDecoratorContext('@Leader', name, () => {
+    const isDisabled = withDecoratorContext('@Leader', name, () => {
       prepareLead(options);
-      parseBoolean('disabled', disabled);
+      return parseBoolean('disabled', disabled);
     });
-    if (disabled) return;
+    if (isDisabled) return;
     injectLockService(target);
     Object.defineProperty(target, APPLICATION, { set: warnIfStarted, configurable: true });
     Inject(ModulesContainer)(target, APPLICATION);

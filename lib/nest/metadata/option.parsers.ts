@@ -2,6 +2,7 @@
 
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { MAX_PERMITS } from '../../core/contract/prepare.js';
+import { convertCountText } from '../../core/contract/option-text.js';
 
 /** The data source that `transaction: true` refers to. */
 const DEFAULT_DATA_SOURCE = 'default';
@@ -14,7 +15,7 @@ export function parseTransactionOption(transaction: unknown): string | undefined
 }
 
 export function parseBatchOption(
-  batch: number,
+  given: number,
   decorator: string,
   dataSource: string | undefined,
   once: unknown,
@@ -23,6 +24,7 @@ export function parseBatchOption(
     throw new LockOptionsError('batch', problem);
   };
 
+  const batch = convertCountText(given) as number;
   if (decorator !== '@Locked') fail('is only for @Locked.');
   if (!Number.isSafeInteger(batch) || batch < 1) fail('must be a whole number of items, at least 1.');
   if (once !== undefined) fail('cannot be combined with `once`, because a job has no items. Remove one of them.');
@@ -30,7 +32,8 @@ export function parseBatchOption(
   return batch;
 }
 
-export function parsePermits(result: unknown, label: string): number {
+export function parsePermits(given: unknown, label: string): number {
+  const result = convertCountText(given);
   if (typeof result === 'number' && Number.isInteger(result) && result >= 1 && result <= MAX_PERMITS) return result;
   const got = typeof result === 'number' || result === undefined ? String(result) : `a value of type ${typeof result}`;
   throw new LockOptionsError(

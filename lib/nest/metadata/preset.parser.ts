@@ -5,6 +5,7 @@ import { LockOptionsError } from '../../core/contract/errors.js';
 import { assertKnownOptions } from '../../core/contract/option-checks.js';
 import type { LockOptions } from '../../core/contract/options.js';
 import { prepare } from '../../core/contract/prepare.js';
+import { isTurnedOff } from '../../core/contract/option-text.js';
 
 const PRESET_OPTIONS = ['wait', 'lease', 'minHold', 'maxHold', 'warnAfter'] as const;
 
@@ -32,7 +33,7 @@ function parsePreset(path: string, preset: unknown): PresetTimes {
 
   for (const [option, value] of entries) {
     assertDefined(`${path}.${option}`, value);
-    times[option] = value === false ? value : parseDuration(option, value);
+    times[option] = isTurnedOff(value) ? false : parseDuration(option, value);
   }
 
   return times;

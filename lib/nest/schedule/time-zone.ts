@@ -27,7 +27,9 @@ const MACHINE_ZONE = /^(?:local|system|default|)$/i;
 const FIXED_OFFSET = /^(?:utc|gmt)(?:([+-])(\d{1,2})(?::(\d\d))?(?::\d\d)?)?$/i;
 
 /** @throws LockOptionsError if the time zone or offset is invalid */
-export function parseZone({ timeZone, utcOffset }: CronZone): OffsetAt {
+export function parseZone({ timeZone: given, utcOffset }: CronZone): OffsetAt {
+  const timeZone = typeof given === 'string' ? given.trim() : given;
+
   if (utcOffset != null) {
     const offset = Math.round(utcOffset) * MINUTE_MS;
     if (timeZone == null && Number.isFinite(offset)) return () => offset;

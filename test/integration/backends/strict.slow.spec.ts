@@ -49,7 +49,7 @@ it.each([
   [{ allow: [undefined] }, /unknown ID/],
   [{ allow: [], deny: [] }, /deny/],
   [{ allow: 'redis-eviction' }, /must be true, false or/],
-  ['false', /must be true, false or/],
+  ['off', /must be true, false or/],
   [null, /must be true, false or/],
 ])('strict: %j fails the startup', async (strict, message) => {
   await expect(start({ backend: memory(), strict: strict as never })).rejects.toThrow(message);

@@ -97,7 +97,7 @@ describe('@Leader', () => {
   it.each([
     ['sku:<id>', {}, /cannot contain placeholders/],
     ['feed', { wait: '1s' } as LeaderOptions, /`wait` is unknown/],
-    ['feed', { disabled: 'false' } as unknown as LeaderOptions, /`disabled` must be true or false/],
+    ['feed', { disabled: 'off' } as unknown as LeaderOptions, /`disabled` must be true or false/],
     ['', {}, /must not be empty/],
   ])('rejects @Leader(%j, %j) when the class is defined', (key, options, message) => {
     const define = () => {

@@ -52,14 +52,17 @@ describe('`permits` as a function', () => {
     await Promise.all(apps.map((app) => app.close()));
   });
 
-  it.each([0, 1.5, 1_001, undefined, '3', Promise.resolve(3)])('rejects the call if it returns %p', async (limit) => {
-    const app = await boot({ providers: [Exports] });
-    await expect(app.get(Exports).run({ id: 'a', limit: limit as number })).rejects.toThrow(
-      /`permits` of "export:<customer.id>" must synchronously return a whole number from 1 to 1000/,
-    );
-    expect(running).toEqual([]);
-    await app.close();
-  });
+  it.each([0, 1.5, 1_001, undefined, 'three', Promise.resolve(3)])(
+    'rejects the call if it returns %p',
+    async (limit) => {
+      const app = await boot({ providers: [Exports] });
+      await expect(app.get(Exports).run({ id: 'a', limit: limit as number })).rejects.toThrow(
+        /`permits` of "export:<customer.id>" must synchronously return a whole number from 1 to 1000/,
+      );
+      expect(running).toEqual([]);
+      await app.close();
+    },
+  );
 
   it('receives the ExecutionContext with @UseLock', async () => {
     const getLimit = (context: ExecutionContext): number =>

@@ -22,6 +22,15 @@ describe('the command line', () => {
     delete process.env['LOCK_URL'];
   });
 
+  it.each(['', ' ', '\r'])('refuses the LOCK_NAMESPACE %j, with which it would miss the locks', async (value) => {
+    process.env['LOCK_NAMESPACE'] = value;
+    const { code, stderr } = await run('run', 'key', '--url', URL, '--', 'true').finally(() => {
+      delete process.env['LOCK_NAMESPACE'];
+    });
+    expect(code).not.toBe(0);
+    expect(stderr).toContain('LOCK_NAMESPACE is empty');
+  });
+
   it.each([
     [[URL], 'must be a command'],
     [['list', URL], 'Pass the URL with --url'],
@@ -34,6 +43,7 @@ describe('the command line', () => {
     [['list', '--url', `'${URL}'\r`], 'The backend URL starts with a quotation mark'],
     [['schema', '--url', `“${URL}”`], 'The backend URL starts with a quotation mark'],
     [['list', '--url', URL, '-n', '"shop"'], 'The namespace starts with a quotation mark'],
+    [['run', 'key', '--url', URL, '-n', '', '--', 'true'], '--namespace is empty'],
     [['list', '--url', URL, '--database', 'shop'], '--database does not apply'],
     [['run', 'key', '--url', 'zookeeper://127.0.0.1:0', '--min-hold', '1m', '--', 'true'], 'On ZooKeeper'],
     [['inspect', '--url', URL], 'The key is missing'],

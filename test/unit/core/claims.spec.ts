@@ -155,7 +155,7 @@ describe('errors', () => {
     [{ ttl: undefined }, /`ttl` must be a number/],
     [{ ttl: 60 }, /For seconds, write '60s'/],
     [{ ttl: '366d' }, /`ttl` must be between/],
-    [{ force: 'false' }, /`force` must be true or false/],
+    [{ force: 'off' }, /`force` must be true or false/],
     [{ wait: '1s' }, /`wait` is unknown/],
   ])('rejects the options %j', async (options, message) => {
     await expect(locker.claim('doc', { ...ANN, ...options } as never)).rejects.toThrow(message);

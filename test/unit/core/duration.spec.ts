@@ -42,13 +42,10 @@ describe('the hint for a number that was probably meant as seconds', () => {
 
 describe('the error for a string that is not a duration', () => {
   test.each([
-    ['5s ', `has a space at its end, got "5s ". Write '5s'.`],
-    [' 5 s', `has a space at its start, got " 5 s". Write '5 s'.`],
-    ['5000\r', `has a carriage return at its end, got "5000\\r". Write '5000ms' or '5000s'.`],
-    ['5s\n', `has a line break at its end, got "5s\\n". Write '5s'.`],
+    ['5000\r', `needs a unit, got "5000\\r". Write '5000ms' or '5000s'.`],
+    ['5\ts', `has a tab, got "5\\ts". Write '5 s'.`],
     ['5\u00a0s', `has the invisible character U+00A0, got "5\u00a0s". Write '5 s'.`],
     ['\u200b5s', `has the invisible character U+200B at its start, got "\u200b5s". Write '5s'.`],
-    ['soon ', `has a space at its end, got "soon ". Write a number and a unit, such as '1.5s'.`],
     ['', `is empty. Write a number and a unit, such as '1.5s'.`],
     [' ', `is empty. Write a number and a unit, such as '1.5s'.`],
     ['1,5', `needs a unit, got "1,5". Write a number without a comma and a unit, such as '1.5s'.`],
@@ -63,5 +60,27 @@ describe('the error for a string that is not a duration', () => {
     const bounds = { min: 150, max: 86_400_000 };
     expect(() => parseDuration('lease', '10', bounds)).toThrow(`got "10". Write '10s'.`);
     expect(() => parseDuration('lease', '90000', bounds)).toThrow(`got "90000". Write '90000ms'.`);
+  });
+});
+
+describe('a duration from an environment variable or a secret', () => {
+  test.each([
+    ['5s ', 5_000],
+    [' 5 s', 5_000],
+    ['5s\n', 5_000],
+    ['\ufeff5s\r\n', 5_000],
+    ['0', 0],
+    ['0\n', 0],
+    ['1m', 60_000],
+    ['1MS', 1],
+    ['1 MIN', 60_000],
+  ])('%j means %i ms', (text, expected) => {
+    expect(parseDuration('wait', text)).toBe(expected);
+  });
+
+  test.each(['1M', '1 M', '1.5M', '12M\n'])('%j is refused, because it can mean months', (text) => {
+    expect(() => parseDuration('keep', text)).toThrow(
+      `Option \`keep\` can mean minutes or months, got ${JSON.stringify(text)}. Write 'm' for minutes`,
+    );
   });
 });

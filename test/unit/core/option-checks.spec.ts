@@ -8,10 +8,10 @@ import {
 
 describe('the shared option checks', () => {
   describe.each<[message: string, parse: (value: unknown) => unknown, valid: unknown[], invalid: unknown[]]>([
-    ['must be true or false.', (value) => parseBoolean('x', value), [true, false], ['false', 0, null, undefined]],
+    ['must be true or false.', (value) => parseBoolean('x', value), [true, false], ['off', 0, null, undefined]],
     ['must be a string.', (value) => parseString('x', value), ['', 'a'], [1, null, ['a']]],
     ["must be 'a' or 'b'.", (value) => parseChoice('x', value, ['a', 'b']), ['a', 'b'], ['A', ['a'], null]],
-    ['must be a whole number from 2 to 9.', (value) => parseInteger('x', value, 2, 9), [2, 9], [1, 10, 2.5, '2', NaN]],
+    ['must be a whole number from 2 to 9.', (value) => parseInteger('x', value, 2, 9), [2, 9], [1, 10, 2.5, 'x', NaN]],
     ['must be a whole number of at least 0.', (value) => parseInteger('x', value, 0), [0, 2 ** 53 - 1], [-1, 2 ** 53]],
   ])('%s', (message, parse, valid, invalid) => {
     it('returns a valid value', () => {

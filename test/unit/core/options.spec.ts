@@ -72,7 +72,7 @@ describe('options', () => {
 
   test.each([
     ['mode', 'both'], ['mode', 'EXCLUSIVE'], ['handOver', true], ['handOver', 5], ['handOver', null],
-    ['handOver.turns', 0], ['handOver.turns', 1.5], ['handOver.turns', '5'], ['handOver.turns', NaN], ['handOver.typo', 1],
+    ['handOver.turns', 0], ['handOver.turns', 1.5], ['handOver.turns', '5x'], ['handOver.turns', NaN], ['handOver.typo', 1],
     ['namespace', ''], ['namespace', 'a:b'], ['namespace', 'a b'], ['namespace', 'x'.repeat(65)], ['namespace', 5],
     ['namespace', 'shop\n'], ['label', 5], ['onBusy', 'ignore'], ['onBusy', null], ['onLost', true], ['awaitRelease', 'no'],
     ['signal', {}], ['signal', { aborted: false }], ['typo', 1], ['__proto__x', 1], ['constructor', 1], ['toString', 1],
@@ -154,7 +154,7 @@ describe('options', () => {
   });
 
   test.each([
-    ['quota.held', { quota: { held: 0 } }], ['quota.held', { quota: { held: NaN } }], ['quota.held', { quota: { held: '5' } }],
+    ['quota.held', { quota: { held: 0 } }], ['quota.held', { quota: { held: NaN } }], ['quota.held', { quota: { held: '1.000' } }],
     ['quota.typo', { quota: { typo: 5 } }], ['quota', { quota: null }], ['quota', { quota: 5 }], ['name', { name: 5 }], ['name', { name: '' }],
     ['clock', { clock: {} }], ['clock', { clock: null }], ['wait', { wait: '10' }], ['typo', { typo: 1 }], ['options', null], ['options', 5],
 ])('the Locker constructor rejects an invalid %s: %j', (name, options) => {

@@ -261,7 +261,7 @@ describe('shared locks and semaphores', () => {
       [{ permits: 0 }, 'permits'],
       [{ permits: 2.5 }, 'permits'],
       [{ permits: 1_001 }, 'permits'],
-      [{ permits: '5' }, 'permits'],
+      [{ permits: 'five' }, 'permits'],
       [{ mode: 'exclusive', permits: 5 }, 'permits'],
     ])('rejects %j', async (options, option) => {
       const error = await failure(fixture.locker.acquire('k', options as never));

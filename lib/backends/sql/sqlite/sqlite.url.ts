@@ -1,6 +1,6 @@
 import type { LockBackend } from '../../../core/contract/backend.js';
 import { LockOptionsError } from '../../../core/contract/errors.js';
-import { decodeUrlPart } from '../../../core/backend/url-parts.js';
+import { cleanUrl, decodeUrlPart } from '../../../core/backend/url-parts.js';
 import { openSqlite } from './sqlite.options.js';
 
 const SQLITE_URL_FORMS = 'sqlite:./locks.db or sqlite:/absolute/locks.db';
@@ -17,7 +17,7 @@ export function openSqliteUrl(url: string, options: object = {}): LockBackend {
 
 /** Returns the file, and the options from the query string. */
 export function parseSqliteUrl(url: string): { readonly file: string } {
-  const [, path, query] = /^sqlite:([^?#]*)(?:\?([^#]*))?$/i.exec(url.trim()) ?? [];
+  const [, path, query] = /^sqlite:([^?#]*)(?:\?([^#]*))?$/i.exec(cleanUrl(url)) ?? [];
 
   if (path === undefined) {
     throw new LockOptionsError('url', `is not a valid SQLite URL. Use ${SQLITE_URL_FORMS}, and encode # as %23.`);

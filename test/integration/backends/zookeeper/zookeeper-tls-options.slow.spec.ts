@@ -48,7 +48,7 @@ it.each([
   ['sslrootcert=', undefined, '`sslrootcert` must be the path of a readable file'],
   ['sslrootcert=.', undefined, '`sslrootcert` must be the path of a readable file (EISDIR)'],
   ['sslrootcert=package.json', undefined, '`sslrootcert` must be the path of a file in PEM format'],
-  ['', 'false', 'must be true, false or the options'],
+  ['', 'off', 'must be true, false or the options'],
   ['', null, 'must be true, false or the options'],
   ['', Buffer.from('canary'), 'must be true, false or the options'],
   ['', { path: 'canary' }, 'must not have `path`'],

@@ -35,7 +35,7 @@ describe('a class', () => {
   it.each([
     [{ batch: 100 }, 'requires `transaction`'],
     [{ ...BATCH, once: 'tick' }, 'cannot be combined with `once`'],
-    ...[0, -1, 1.5, Infinity, Number.NaN, '100', true, null].map((batch) => [{ ...BATCH, batch }, 'a whole number']),
+    ...[0, -1, 1.5, Infinity, Number.NaN, '1,000', true, null].map((batch) => [{ ...BATCH, batch }, 'a whole number']),
   ] as [object, string][])('cannot have the options %j', (options, problem) => {
     expect(() => define(options)).toThrow(problem);
   });

@@ -266,7 +266,7 @@ describe('the options of the dashboard', () => {
   });
 
   it.each([
-    [{ allowRevoke: 'false' }, /`allowRevoke` must be true or false/],
+    [{ allowRevoke: 'off' }, /`allowRevoke` must be true or false/],
     [{ allNamespaces: 1 }, /`allNamespaces` must be true or false/],
     [{ limit: 0 }, /`limit` must be a whole number/],
   ])('refuse to start with %j', async (dashboard, message) => {
