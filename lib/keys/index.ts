@@ -1,3 +1,4 @@
-export { compileKey, type CompiledKey } from './key.compiler.js';
+export { compileKey } from './key.compiler.js';
 export type { DecoratedMethod } from './decorated-method.js';
 export { validateKeyFunctionResult } from './key-function.validator.js';
+export { findMisspelledArgument } from './spelling.check.js';

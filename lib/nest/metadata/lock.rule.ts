@@ -1,5 +1,6 @@
 // The parsed options of one lock decorator, and the settings that they give each call.
 
+import { isDeepStrictEqual } from 'node:util';
 import type { LockMode } from '../../core/contract/backend.js';
 import { findInheritedLease, findJoinableLease } from '../../core/lease/joinable-lease.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
@@ -138,6 +139,17 @@ export class LockRule {
   /** Whether the decorator or its preset sets `wait`. */
   setsWait(locker: Locker): boolean {
     return (this.#options.wait ?? this.preset?.getTimes(locker).wait) !== undefined;
+  }
+
+  /** Whether one decorator with the keys of both rules would lock each key as its own rule does. */
+  canShareDecorator(other: LockRule): boolean {
+    const describe = (rule: LockRule): unknown[] => [
+      { ...rule.#options, label: undefined, method: undefined },
+      [rule.decorator, rule.backendName, rule.dataSource, rule.preset?.name],
+      [rule.#getPermits, rule.#onBusy, rule.#onUnavailable],
+    ];
+    const needsOneKey = [this, other].some(({ job, batch }) => job !== undefined || batch !== undefined);
+    return !needsOneKey && isDeepStrictEqual(describe(this), describe(other));
   }
 
   /** Runs `callback` under the lock. Resolves to `undefined` if the call was skipped. */

@@ -9,6 +9,8 @@ interface Cart {
   readonly items: readonly { readonly id?: unknown }[];
 }
 
+const OBJECT_ID = '507F1F77BCF86CD799439011';
+
 const getSkuKeys = ({ items }: Cart) => items.map(({ id }) => `sku:${id as string}`);
 
 @Controller()
@@ -17,6 +19,12 @@ class Orders {
   @Locked('day:<day>')
   day(@Body('day', { transform: (text: string) => new Date(text) }) day: Date): Promise<string> {
     return Promise.resolve(day.toISOString());
+  }
+
+  @Post('item')
+  @Locked('item:<id>')
+  item(@Body('id') id: number): Promise<number> {
+    return Promise.resolve(id);
   }
 
   @Post('cart')
@@ -64,6 +72,22 @@ describe('invalid keys over HTTP', () => {
       const { status, body } = await post(path, { items });
       expect([path, status, body]).toEqual([path, 400, expect.objectContaining({ code: 'LOCK_KEY' })]);
     }
+  });
+
+  it.each([
+    ['/item', { id: '01' }, /key "item:01".*ParseIntPipe/],
+    ['/cart', { items: [{ id: OBJECT_ID }] }, /key "sku:507F1F77BCF86CD799439011".*id\.toLowerCase\(\)/],
+    ['/use-lock-cart', { items: [{ id: OBJECT_ID }] }, /key "sku:507F1F77BCF86CD799439011".*id\.toLowerCase\(\)/],
+  ])('responds to another spelling of an ID in %s with 400, and only logs the conversion', async (path, sent, line) => {
+    // A new application, because the log shows an error only once a minute.
+    await app.close();
+    app = await serve({ controllers: [Orders] });
+    const logWarning = jest.spyOn(Logger.prototype, 'warn').mockReturnValue(undefined);
+    const { status, body } = await post(path, sent);
+    const message = 'A value that identifies the resource is missing or invalid.';
+    expect([status, body]).toEqual([400, { statusCode: 400, code: 'LOCK_KEY', message }]);
+    expect(logWarning.mock.calls).toEqual([[expect.stringMatching(line)]]);
+    logWarning.mockRestore();
   });
 
   it("accepts the strings 'null' and 'undefined' as ids", async () => {

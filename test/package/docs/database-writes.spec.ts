@@ -74,7 +74,7 @@ describe('the shop', () => {
 
   it('rejects another spelling of the ID, which locks a different key', async () => {
     const app = await shop.startInstance();
-    await expect(app.get(shopService).sell('01' as never)).rejects.toThrow('Not Found');
+    await expect(app.get(shopService).sell('01' as never)).rejects.toMatchObject({ code: 'LOCK_KEY' });
   });
 
   it('neither stores nor announces a sale whose commit fails', async () => {

@@ -16,10 +16,10 @@ import { importExample } from './import-example.js';
 const LOCK_A_METHOD = 'docs/guides/lock-a-method.md';
 const LOCK_SERVICE = 'docs/guides/lock-service.md';
 
-type Options = Pick<LockModuleOptions, 'maxHold'>;
+type Options = Pick<LockModuleOptions, 'maxHold' | 'strict'>;
 type Example = Record<
-  'build' | 'pay' | 'publish' | 'rebuild' | 'rebuildIfFree',
-  (id: number | string) => Promise<unknown>
+  'build' | 'pay' | 'placeOrder' | 'publish' | 'rebuild' | 'rebuildIfFree',
+  (id: number | string, requestKey?: string) => Promise<unknown>
 >;
 
 const log = jest.spyOn(console, 'log').mockReturnValue(undefined);
@@ -102,11 +102,23 @@ it('pay() charges once for five concurrent calls, also after a failed check and 
   expect(await Promise.all(calls)).toEqual(['No database', 'Declined', 1, 'Conflict', 'Conflict']);
 });
 
+it('placeOrder() locks only a request that has an Idempotency-Key, in either case', async () => {
+  const example = await startMethods('docs/reference/keys.md', 'Lock an optional key');
+  Object.assign(example, { findOrCreateOrder: () => Promise.resolve('placed') });
+  const requestKey = '0b7e4c1a-5d3f-4a9e-8c2b-6f1d0e9a7b35';
+  const call = (key?: string) =>
+    callWhileHeldAndFree(app, `order-request:7:${requestKey}`, () => example.placeOrder(7, key));
+  expect(await call(requestKey.toUpperCase())).toEqual(['LOCK_BUSY', 'placed']);
+  for (const key of [undefined, '']) expect(await call(key)).toEqual(['placed', 'placed']);
+});
+
 it('publish() rejects a UUID in upper case, which finds the same row under another key', async () => {
   allowWarnings(/^NESTJS_LOCKED_KEY /);
   const id = '0b7e4c1a-5d3f-4a9e-8c2b-6f1d0e9a7b35';
   const Item = new EntitySchema<{ id: string }>({ name: 'item', columns: { id: { type: 'uuid', primary: true } } });
-  const example = await startMethods(LOCK_A_METHOD, 'One spelling for each ID');
+  const example = await startMethods(LOCK_A_METHOD, 'One spelling for each ID', {
+    strict: { allow: ['key-spelling'] },
+  });
   const server = await startSqlServer('postgres');
   const dataSource = new DataSource({ type: 'postgres', url: server.adminUrl, entities: [Item], synchronize: true });
   try {

@@ -103,9 +103,9 @@ describe('formatKey', () => {
     expect(build).toThrow(message);
   });
 
-  it('warns once about a UUID with upper-case letters, and keeps it', () => {
-    const keys = [UUID, UUID.toUpperCase(), UUID.toUpperCase()].map((id) => formatKey`user:${id}`);
-    expect(keys[1]).toBe(`user:${UUID.toUpperCase()}`);
-    expect(warnings).toEqual([expect.stringContaining('formatKey`user:${…}`, part 1 is a UUID with upper-case')]);
+  it('keeps the case of a UUID, because a record may be stored under it', () => {
+    const keys = [UUID, UUID.toUpperCase()].map((id) => formatKey`user:${id}`);
+    expect(keys).toEqual([`user:${UUID}`, `user:${UUID.toUpperCase()}`]);
+    expect(warnings).toEqual([]);
   });
 });

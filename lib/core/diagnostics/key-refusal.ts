@@ -1,0 +1,34 @@
+import { LockKeyError } from '../contract/errors.js';
+import { quote } from '../util/record-text.js';
+import { warnOnce } from '../warnings/warn.js';
+import { describeHowToAllow, type StrictMode } from './strict-mode.js';
+
+/** A reason to refuse a key that a correct program may nevertheless use. */
+export interface KeyProblem {
+  readonly id: 'key-spelling' | 'key-record-missing-value';
+  /** Completes the sentence "The key …". It must not contain the key, because it can reach a client. */
+  readonly description: string;
+  /** Without the namespace. */
+  readonly key: string;
+}
+
+/**
+ * Refuses a key, or warns if `strict` allows its problem.
+ *
+ * @throws LockKeyError, so that a request or a message ends as it does for any other invalid key
+ */
+export function refuseKey(problem: KeyProblem, namespace: string, strict: StrictMode | undefined): void {
+  const { id, description, key } = problem;
+
+  if (strict?.refuses(id)) {
+    const storeKey = namespace === '' ? key : `${namespace}:${key}`;
+    throw new LockKeyError(`The key ${description} ${describeHowToAllow(id)}`, { key: storeKey });
+  }
+
+  warnAboutKey(problem);
+}
+
+/** Warns once for each kind of resource, which is the text before the first `:`. */
+export function warnAboutKey({ id, description, key }: KeyProblem): void {
+  warnOnce(id, () => `The key ${quote(key)} ${description}`, key.slice(0, key.indexOf(':') + 1));
+}
