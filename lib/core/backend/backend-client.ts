@@ -56,7 +56,7 @@ export class BackendClient {
    * Runs before a request, and again after it, because the request itself may connect and examine the server. The
    * acquire loop abandons a grant that is then refused.
    */
-  readonly #checkFindings = (): void => this.strict?.checkFindings(this.backend);
+  readonly #checkFindings: () => void;
   #closed = false;
   #remainingChecks: Promise<unknown> | undefined;
 
@@ -71,6 +71,13 @@ export class BackendClient {
     this.requestClock = new RequestClock(clock, this.timeoutMs);
     this.admission = Admission.createIfNeeded(backend, clock, this.requestClock, this.timeoutMs);
     this.background = new BackgroundWork(clock);
+
+    // Every lock runs this twice, so it looks up the findings only once.
+    const findings = getFindings(backend);
+
+    this.#checkFindings = () => {
+      if (findings.size > 0) strict?.checkFindings(backend);
+    };
   }
 
   /**
