@@ -1,6 +1,9 @@
 import { isLockError, LockBackendError, LockOptionsError } from '../core/contract/errors.js';
 import { EXIT } from './exit-codes.js';
 
+/** The end of a refusal of `strict`, which names an option of the library. */
+const HOW_TO_ALLOW = /`strict: \{ allow: \['([\w-]+)'\] \}` to .*$/;
+
 /** A failure whose message is already written for the command line. */
 export class CliError extends Error {
   constructor(
@@ -22,7 +25,7 @@ function toCliError(error: unknown): CliError {
   if (error instanceof CliError) return error;
   if (error instanceof LockBackendError) return new CliError(describeBackendError(error), EXIT.unavailable);
   if (error instanceof LockOptionsError) return new CliError(renameOption(error));
-  if (isLockError(error)) return new CliError(error.message);
+  if (isLockError(error)) return new CliError(error.message.replace(HOW_TO_ALLOW, '--allow $1.'));
   return new CliError(`Unexpected error: ${String(error)}`, EXIT.internal);
 }
 
@@ -32,7 +35,8 @@ function describeBackendError({ message, cause, unprepared }: LockBackendError):
   return message.includes(reason) ? message : `${message} (${reason})`;
 }
 
-/** The library calls the URL `backend` or `url`, depending on where it is validated. */
 function renameOption({ message, option }: LockOptionsError): string {
+  if (option === 'strict.allow') return message.replace(`Option \`${option}\``, '--allow');
+  // The library calls the URL `backend` or `url`, depending on where it is validated.
   return ['backend', 'url'].includes(option) ? message.replace(`Option \`${option}\``, 'The backend URL') : message;
 }

@@ -47,6 +47,7 @@ export const run: Command = {
     },
     lease: { value: '<duration>', help: 'The length of the lease, which is renewed. At least 1s. Default: 10s' },
     'min-hold': { value: '<duration>', help: 'Keep the key for at least this long, even if the command ends sooner' },
+    allow: { value: '<ids>', help: 'The risks to accept, as in `strict.allow`. Separate IDs with commas' },
     quiet: { short: 'q', help: 'Print only warnings and errors. A busy key is not reported' },
   },
   examples: [

@@ -33,6 +33,19 @@ async function runDoctor(url: string, flags: string[] = [], env?: NodeJS.Process
   return { code, stdout, statuses: Object.fromEntries(checks.map(({ name, status }) => [name, status])) };
 }
 
+/** An operator can still examine an unsafe server. `run` refuses it, until it gets the flag that its error names. */
+async function expectOnlyRunRefuses(id: string, target: string[]): Promise<void> {
+  expect(await runCli(['list', ...target])).toMatchObject({ code: 0 });
+  expect(await runCli(['inspect', 'key', ...target])).toMatchObject({ code: 0 });
+  const revoked = await runCli(['revoke', 'key', '--yes', ...target]);
+  expect(revoked).toMatchObject({ code: 1, stdout: expect.stringContaining('is free') });
+
+  const run = (...flags: string[]) => runCli(['run', 'key', ...target, ...flags, '--', 'echo', 'done']);
+  expect(await run()).toMatchObject({ code: 64, stdout: '', stderr: expect.stringContaining(`pass --allow ${id}.`) });
+  expect(await run('--allow', `key-spelling,${id}`)).toMatchObject({ code: 0, stdout: 'done\n' });
+  expect((await run('--allow', 'typo')).stderr).toContain("--allow has the unknown ID 'typo'");
+}
+
 it('creates no SQLite file or table after a typo', async () => {
   const typo = await runCli(['list', '--url', `sqlite:${join(file.folder, 'typo.db')}`]);
   expect(typo).toMatchObject({ code: 69, stderr: expect.stringContaining('typo.db" does not exist') });
@@ -99,6 +112,9 @@ it.concurrent.each(IS_FULL_RUN ? (['postgres', 'mariadb'] as const) : (['postgre
     const working = { connection: 'ok', latency: expect.any(String), locks: 'ok', marks: 'ok', clock: 'ok' };
     expect({ code, statuses }).toEqual({ code: 0, statuses: { ...working, durability: 'warning' } });
     expect(stdout + denied.stdout).not.toContain(LOCKER.password);
+
+    const id = engine === 'postgres' ? 'sql-synchronous-commit' : 'sql-flush-log';
+    await expectOnlyRunRefuses(id, ['--url', server.url, ...table]);
   },
   120_000,
 );
