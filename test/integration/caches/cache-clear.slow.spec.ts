@@ -21,7 +21,7 @@ describe('CacheModule and LockModule on one Redis server', () => {
 
   async function start(cache: CacheModuleOptions, locks: LockModuleOptions = { backend: fixture.server.url }) {
     app = await Test.createTestingModule({
-      imports: [LockModule.forRoot(locks), CacheModule.register(cache)],
+      imports: [LockModule.forRoot({ strict: false, ...locks }), CacheModule.register(cache)],
     }).compile();
     await app.init();
   }
@@ -55,13 +55,13 @@ describe('CacheModule and LockModule on one Redis server', () => {
     expect(fixture.warnings).toEqual([WARNING]);
   });
 
-  it('fails the startup and each refresh() with strict, also after another application has warned', async () => {
+  it('fails the startup and each refresh() by default, also after another application has warned', async () => {
     const [id, backend] = ['cache-clear-deletes-locks', fixture.server.url];
     await start({ stores: [fixture.createStore()] }, { backend, strict: { allow: [id] } });
     expect(fixture.warnings).toEqual([WARNING]);
     const cache = app.get<Cache>(CACHE_MANAGER);
     const strict = await Test.createTestingModule({
-      imports: [LockModule.forRoot({ backend, strict: true })],
+      imports: [LockModule.forRoot({ backend })],
       providers: [{ provide: CACHE_MANAGER, useValue: cache }],
     }).compile();
     const locks = strict.get(LockService);
@@ -114,7 +114,7 @@ it.each(['url', 'connection', 'ioredis', 'node-redis'] as const)(
       'node-redis': { client: nodeRedis },
     };
     try {
-      const locks = fixture.createLocker(redis(targets[kind]));
+      const locks = fixture.createLocker(redis(targets[kind]), { strict: false });
       const cache = new Cacheable({ secondary: new Keyv({ store: fixture.createStore(), namespace: '' }) });
       for (const key of ['a', 'b']) await locks.refresh(cache, key, { fresh: '1m' }, () => 1);
       expect(fixture.warnings).toEqual([WARNING]);

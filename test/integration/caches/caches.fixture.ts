@@ -2,7 +2,7 @@ import { jest } from '@jest/globals';
 import KeyvRedis from '@keyv/redis';
 import { Keyv } from 'keyv';
 import { redis } from '../../../lib/backends/redis/index.js';
-import { lockChannels, Locker } from '../../../lib/core/index.js';
+import { lockChannels, Locker, type LockerOptions } from '../../../lib/core/index.js';
 import { systemClock } from '../../../lib/core/time/clock.js';
 import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { subscribeTo } from '../../support/subscribe-to.js';
@@ -42,8 +42,11 @@ export class CachesFixture {
     });
   }
 
-  createLocker(backend = redis({ url: this.server.url })): Locker {
-    const locker = new Locker(backend, { clock: { ...systemClock, wall: () => Date.now() + this.elapsedMs } });
+  createLocker(backend = redis({ url: this.server.url }), options: LockerOptions = {}): Locker {
+    const locker = new Locker(backend, {
+      ...options,
+      clock: { ...systemClock, wall: () => Date.now() + this.elapsedMs },
+    });
     this.#lockers.push(locker);
     return locker;
   }

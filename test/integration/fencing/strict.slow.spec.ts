@@ -27,7 +27,7 @@ const backend = memory({ singleProcess: true });
 let dataSource: DataSource;
 let bank: ReturnType<typeof useBank>;
 
-async function start(options: LockModuleOptions) {
+async function start(options: LockModuleOptions = {}) {
   const Bank = defineBank();
   const providers = [Bank, { provide: DataSource, useValue: dataSource }];
   const app = await boot({ imports: [EventEmitterModule.forRoot()], providers }, { backend, ...options });
@@ -62,13 +62,13 @@ async function expectOnlyStrictRefuses(
   options: LockModuleOptions,
   mistake: (app: App) => Promise<unknown>,
 ) {
-  await mistake(await start(options));
+  await mistake(await start({ ...options, strict: false }));
   expect(warnings).toEqual([expect.stringMatching(/^NESTJS_LOCKED_FENCING /)]);
   await mistake(await start({ ...options, strict: { allow: [id] } }));
   const [balances, count] = [await bank.balances(), warnings.length];
   expect(balances[1]).toBe(102);
 
-  const strict = await start({ ...options, strict: true });
+  const strict = await start(options);
   for (let i = 0; i < 2; i++) await expect(mistake(strict)).rejects.toMatchObject(refusalOf(id));
   expect([await bank.balances(), warnings.length]).toEqual([balances, count]);
 }
@@ -128,7 +128,7 @@ describe('strict on PostgreSQL', () => {
     );
 
     it('accepts detached writes and tasks after the commit, and only warns about a guess', async () => {
-      const app = await start({ ...options(), strict: true });
+      const app = await start(options());
       let late: unknown;
       const call: Promise<unknown> = app.run(async () => {
         await add(db(), 1);
@@ -149,7 +149,7 @@ describe('strict on PostgreSQL', () => {
     ));
 
   it('also refuses the slower branch of a Promise.all() with such writes', async () => {
-    const app = await start({ strict: true });
+    const app = await start();
     let slower!: Promise<unknown>;
     const call: Promise<unknown> = caught(
       app.run(() => Promise.all([add(dataSource, 1), (slower = call.then(() => add(dataSource, 2)))])),
@@ -160,7 +160,7 @@ describe('strict on PostgreSQL', () => {
   });
 
   it('only warns under a claim, which has no Locker', async () => {
-    const { locks } = await start({ strict: true });
+    const { locks } = await start();
     const result = await locks.claim('document', { owner: 'editor', ttl: '1m' });
     assert(result.claimed);
     await fencedTransaction(dataSource, result.claim, () => add(dataSource, 2));
@@ -183,7 +183,7 @@ describe('strict on PostgreSQL', () => {
     ));
 
   it('rolls back a transaction that catches the refusal of guard()', async () => {
-    const { run, locks } = await start({ strict: true, joinRepositories: true });
+    const { run, locks } = await start({ joinRepositories: true });
     const execute: fencing.FenceExecutor = async (sql, values) => (await pool.query(sql, [...values])).rowCount ?? 0;
     const guard = () => locks.using('other', (lease) => fencing.guard(lease, execute, { engine: 'postgres' }));
     const call = run(() => add(dataSource, 1).then(() => Promise.allSettled([guard()])));
@@ -198,7 +198,7 @@ describe('strict on PostgreSQL', () => {
       transaction: (work) => real.transaction((tx) => work(Object.assign(tx, { constructor: Object }))),
     };
     try {
-      await (await start({ transactions, strict: true })).run(() => undefined);
+      await (await start({ transactions })).run(() => undefined);
     } finally {
       await close();
     }
@@ -208,9 +208,9 @@ describe('strict on PostgreSQL', () => {
   it('fails the startup for a client with query_timeout that another application has already used', async () => {
     const { transactions, close } = await openClient('Drizzle', `${bank.url}?query_timeout=20000`, 1);
     try {
-      await (await start({ transactions })).run(() => undefined);
+      await (await start({ transactions, strict: false })).run(() => undefined);
       await start({ transactions, strict: { allow: ['sql-query-timeout'] } });
-      await expect(start({ transactions, strict: true })).rejects.toMatchObject(refusalOf('sql-query-timeout'));
+      await expect(start({ transactions })).rejects.toMatchObject(refusalOf('sql-query-timeout'));
     } finally {
       await close();
     }
@@ -227,7 +227,7 @@ describe('strict on MariaDB', () => {
     ));
 
   it('rolls back if a commit subscriber catches the refusal', async () => {
-    const app = await start({ strict: true });
+    const app = await start();
     const call = app.run(() => {
       dataSource.subscribers.push({ beforeTransactionCommit: ({ queryRunner }) => commitEarly(queryRunner) });
       return add(currentTransaction(), 2);

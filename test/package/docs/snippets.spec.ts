@@ -2,7 +2,6 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { jest } from '@jest/globals';
-import { StrictMode } from '../../../lib/core/diagnostics/strict-mode.js';
 import { Assembler, OUTPUT_DIR } from './program.js';
 import { canRun, hasTests, run } from './run.js';
 import { DATABASE_TESTS_PAGE, readPages } from './snippet.js';
@@ -10,10 +9,6 @@ import { typeCheck } from './type-check.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
 
 allowWarnings(/^NESTJS_LOCKED_METRICS .* no meter provider/);
-
-// Makes every Locker strict, including those that an example creates itself. The output guard fails on a warning.
-const parseStrict = StrictMode.parse.bind(StrictMode);
-StrictMode.parse = (option = true) => parseStrict(option);
 
 const pages = await readPages();
 const assembler = new Assembler(pages.keys());

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { memory } from '../../../lib/backends/memory/index.js';
-import { type Lease, Locker } from '../../../lib/core/index.js';
+import { type Lease, Locker, type LockerOptions } from '../../../lib/core/index.js';
 
 const lockers: Locker[] = [];
 
@@ -8,7 +8,7 @@ const lockers: Locker[] = [];
 afterAll(() => Promise.all(lockers.map((locker) => locker.close({ drain: 0 }))));
 
 /** Creates a locker with its own memory backend, so it can acquire a key that another locker holds. */
-export function createLocker({ strict = false } = {}): Locker {
+export function createLocker({ strict }: Pick<LockerOptions, 'strict'> = {}): Locker {
   const locker = new Locker(memory({ singleProcess: true }), { lease: '30s', strict });
   lockers.push(locker);
   return locker;

@@ -64,8 +64,9 @@ export async function exerciseBackend(source: BackendSource, logger: LoggerServi
   return { ...observations, application: applicationResult };
 }
 
+// Both use `strict: false`, because the refusal of an unsafe backend would hide the errors of its requests.
 async function exerciseLocker(backend: LockBackend): Promise<Observations> {
-  const locker = new Locker(backend);
+  const locker = new Locker(backend, { strict: false });
   const [ping, acquire, tryAcquire, using, multiKey] = await Promise.all([
     getResultOrError(() => locker.ping()),
     getResultOrError(() => locker.acquire('one', SHORT_WAIT)),
@@ -81,7 +82,7 @@ async function exerciseLocker(backend: LockBackend): Promise<Observations> {
 /** Starts an application with the backend, and returns its HTTP response and providers. Its log goes to `logger`. */
 async function exerciseApplication(backend: BackendSource, logger: LoggerService): Promise<Observations> {
   const module = await Test.createTestingModule({
-    imports: [LockModule.forRoot({ backend, shutdown: { drain: 0 } })],
+    imports: [LockModule.forRoot({ backend, strict: false, shutdown: { drain: 0 } })],
     controllers: [Shop],
   })
     .setLogger(logger)

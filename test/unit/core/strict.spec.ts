@@ -48,7 +48,7 @@ describe('a Locker without the option `strict`', () => {
     const countPromises = async (locker: Locker): Promise<number> => {
       await lockOnce(locker);
       let count = 0;
-      const stop = promiseHooks.onInit(() => void count++) as () => void;
+      const stop = promiseHooks.onInit(() => (count += 1)) as () => void;
       await lockOnce(locker).finally(stop);
       return count;
     };

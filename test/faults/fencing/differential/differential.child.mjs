@@ -48,9 +48,7 @@ async function openFenced() {
     const locked = Locked('account', { transaction: true, lease });
     Object.defineProperty(Service.prototype, name, Reflect.decorate([locked], Service.prototype, name, method));
   }
-  const imports = [
-    LockModule.forRoot({ backend: memory(), strict: true, transactions: db.transactions, ...moduleOptions }),
-  ];
+  const imports = [LockModule.forRoot({ backend: memory(), transactions: db.transactions, ...moduleOptions })];
   const root = { module: class App {}, imports, providers: [Service, ...(db.providers ?? [])] };
   const app = await NestFactory.createApplicationContext(root, { logger: false, abortOnError: false });
   return {

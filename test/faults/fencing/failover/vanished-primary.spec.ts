@@ -25,7 +25,7 @@ function startInstance(url: string) {
   @Module({
     imports: [
       TypeOrmModule.forRoot({ type: 'postgres', url }),
-      LockModule.forRoot({ backend: url, joinRepositories: true, strict: true }),
+      LockModule.forRoot({ backend: url, joinRepositories: true }),
     ],
     providers: [ShopService],
   })

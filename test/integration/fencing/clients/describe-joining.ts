@@ -1,7 +1,7 @@
 import type { INestApplicationContext } from '@nestjs/common';
 import { EventEmitter2, EventEmitterModule } from '@nestjs/event-emitter';
 import { createCache } from 'cache-manager';
-import { detached, Locked, LockService, LockUsageError, memory } from 'nestjs-locked';
+import { detached, Locked, type LockModuleOptions, LockService, LockUsageError, memory } from 'nestjs-locked';
 import type { AnyTransactionClient } from 'nestjs-locked/fencing';
 import type { useBank } from '../../../support/fencing/bank.fixture.js';
 import { Gate } from '../../../support/gate.js';
@@ -26,7 +26,10 @@ export interface JoinedClient {
 let serviceCount = 0;
 
 /** Gives each test an application. Each has its own method names, because a warning appears once per method. */
-export function useService(getTransactions: () => AnyTransactionClient | Record<string, AnyTransactionClient>) {
+export function useService(
+  getTransactions: () => AnyTransactionClient | Record<string, AnyTransactionClient>,
+  options: LockModuleOptions = {},
+) {
   let app: INestApplicationContext;
   let service: { run(key: string, work: Work): Promise<unknown> };
   beforeEach(async () => {
@@ -41,7 +44,7 @@ export function useService(getTransactions: () => AnyTransactionClient | Record<
       }
     }
     const metadata = { imports: [EventEmitterModule.forRoot()], providers: [Service] };
-    app = await boot(metadata, { backend: memory(), transactions: getTransactions() });
+    app = await boot(metadata, { backend: memory(), transactions: getTransactions(), ...options });
     service = app.get(Service);
   });
   afterEach(() => app.close());
@@ -127,26 +130,30 @@ export function describeJoining(
     expect(warnings).toEqual([]);
   });
 
-  it.each([
-    ['a query', () => add(1)],
-    ['a transaction', () => client().nest((addInside) => addInside(1))],
-  ])('runs %s of a late task on the pool, and warns only after a rollback', async (_, write) => {
-    for (const end of [run, rollBack]) {
-      expect(warnings).toEqual([]);
-      let task: unknown;
-      const call: Promise<unknown> = end(() => void (task = call.then(write)));
-      await call;
-      await task;
-    }
-    expect(await bank.balances()).toEqual([102, 100, 100]);
-    expect(warnings).toEqual([expect.stringContaining('although the transaction was rolled back')]);
-  });
+  describe('with `strict: false`', () => {
+    const lenient = useService(() => client().transactions, { strict: false });
 
-  it('warns about a write, but not a read, under an inner lock', async () => {
-    await run(() => locks().using('inner', () => client().read(1)));
-    expect(warnings).toEqual([]);
-    await run(() => locks().using('inner', () => add(1)));
-    expect(warnings).toEqual([expect.stringContaining('under a lock that was taken after BEGIN')]);
+    it.each([
+      ['a query', () => add(1)],
+      ['a transaction', () => client().nest((addInside) => addInside(1))],
+    ])('runs %s of a late task on the pool, and warns only after a rollback', async (_, write) => {
+      for (const end of [lenient.run, lenient.rollBack]) {
+        expect(warnings).toEqual([]);
+        let task: unknown;
+        const call: Promise<unknown> = end(() => void (task = call.then(write)));
+        await call;
+        await task;
+      }
+      expect(await bank.balances()).toEqual([102, 100, 100]);
+      expect(warnings).toEqual([expect.stringContaining('although the transaction was rolled back')]);
+    });
+
+    it('warns about a write, but not a read, under an inner lock', async () => {
+      await lenient.run(() => lenient.locks().using('inner', () => client().read(1)));
+      expect(warnings).toEqual([]);
+      await lenient.run(() => lenient.locks().using('inner', () => add(1)));
+      expect(warnings).toEqual([expect.stringContaining('under a lock that was taken after BEGIN')]);
+    });
   });
 
   it('keeps an uncommitted value out of the cache of refresh()', async () => {

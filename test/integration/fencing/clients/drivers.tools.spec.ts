@@ -21,7 +21,7 @@ async function runChild(script: string, ...args: string[]) {
 describe('the driver `postgres`', () => {
   const UNSAFE = expect.stringMatching(/^NESTJS_LOCKED_SQL Version 3 of the package `postgres` is unsafe.*version 4/);
   const runStrict = <Tx>(client: fencing.AnyTransactionClient<Tx>) =>
-    createLocker({ strict: true })
+    createLocker()
       .using('other', (lease) => fencing.fencedTransaction(client, lease, () => Promise.resolve({ committed: true })))
       .catch((error: unknown) => error);
 
@@ -30,7 +30,7 @@ describe('the driver `postgres`', () => {
     ['Kysely and postgres.js', []],
   ])('%s commits, and warns only about version 3', async (name, expected) => {
     const client = await openClient(name, bank.url, 1);
-    const lease = await createLocker().acquire('key');
+    const lease = await createLocker({ strict: false }).acquire('key');
     await fencing.fencedTransaction(client.transactions, lease, () => client.write(1, 0));
     const strict = await runStrict(client.transactions);
     await client.close();
@@ -47,7 +47,7 @@ describe('the driver `postgres`', () => {
       transaction: (work) => sql.begin(work),
       query: (tx, text) => tx.unsafe(text),
     };
-    const lease = await createLocker().acquire('key');
+    const lease = await createLocker({ strict: false }).acquire('key');
     for (let i = 0; i < 2; i++) await fencing.fencedTransaction(client, lease, (tx) => tx.unsafe('SELECT 1'));
     const strict = await runStrict(client);
     await sql.end();

@@ -19,8 +19,9 @@ describe.each(ENGINES)('a query that is not awaited, on %s', (engine) => {
   const bank = useBank(engine);
   let client: OpenClient;
   const query = async (tx: object, sql: string): Promise<unknown> => await client.transactions.query(tx, sql);
+  // By default, a query after COMMIT is refused too, which ../strict.slow.spec.ts shows.
   const run = <T>(work: (tx: object) => Promise<T>, key = 'account:1'): Promise<T> =>
-    createLocker().using(key, (lease) => fencedTransaction(client.transactions, lease, work));
+    createLocker({ strict: false }).using(key, (lease) => fencedTransaction(client.transactions, lease, work));
 
   /** Returns the transaction object of a call that has ended. */
   async function keepTx(outcome: 'commit' | 'rollback'): Promise<object> {

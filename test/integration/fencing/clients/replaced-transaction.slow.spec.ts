@@ -15,8 +15,8 @@ const WITHDRAW = 'UPDATE accounts SET balance = balance - 10 WHERE id = 1';
 const bank = useBank('postgres');
 let client: OpenClient;
 const query = async (tx: object, sql: string): Promise<unknown> => await client.transactions.query(tx, sql);
-const run = (transaction: Transaction, work: (tx: object) => Promise<unknown>) =>
-  createLocker().using('account:1', (lease) => fencedTransaction({ ...client.transactions, transaction }, lease, work));
+const run = (transaction: Transaction, work: (tx: object) => Promise<unknown>, locker = createLocker()) =>
+  locker.using('account:1', (lease) => fencedTransaction({ ...client.transactions, transaction }, lease, work));
 
 afterEach(() => client.close());
 
@@ -62,8 +62,9 @@ describe.each(listClients('postgres'))('a replaced `transaction` method of %s', 
   });
 
   if (name === 'the plain driver' || name === 'Drizzle') {
-    it("may write on the callback's `tx` after the commit", async () => {
-      await run((work) => client.transactions.transaction(work).then(runHooks), withdrawTwice);
+    it("may write on the callback's `tx` after the commit, if `strict` allows it", async () => {
+      const locker = createLocker({ strict: { allow: ['fencing-query-after-commit'] } });
+      await run((work) => client.transactions.transaction(work).then(runHooks), withdrawTwice, locker);
       expect(await bank.balances()).toEqual([80, 100, 100]);
     });
   }

@@ -73,6 +73,8 @@ describe('row-level security', () => {
   });
 
   it('is named in the errors of the backend, which warns that it hides rows', async () => {
+    await locker.close();
+    locker = new Locker(postgres({ url: bank.url }), { strict: false });
     await createPolicies(new URL(bank.adminUrl).username);
     await expect(locker.acquire('key')).rejects.toThrow(ADVICE);
     await locker.getClaim('key');

@@ -12,10 +12,7 @@ export interface Application {
   close(): Promise<void>;
 }
 
-export async function startApplication(
-  orm: MikroORM,
-  { key = 'key', reentrant = false, strict = false },
-): Promise<Application> {
+export async function startApplication(orm: MikroORM, { key = 'key', reentrant = false }): Promise<Application> {
   class Service {
     @Locked(key, { transaction: true, reentrant })
     async run<T>(work: () => T | Promise<T>): Promise<T> {
@@ -24,7 +21,7 @@ export async function startApplication(
   }
   const app = await boot(
     { providers: [Service] },
-    { backend: memory({ singleProcess: true }), strict, transactions: mikroOrmTransactions(orm.em) },
+    { backend: memory({ singleProcess: true }), transactions: mikroOrmTransactions(orm.em) },
   );
   const service = app.get(Service);
   return {

@@ -44,7 +44,7 @@ export function startTeller({ client, start }: Context) {
       return await work();
     }
   }
-  return start(Teller, { strict: true });
+  return start(Teller);
 }
 
 export type Teller = Awaited<ReturnType<typeof startTeller>>;

@@ -23,8 +23,8 @@ async function expectRefusal({ client, database, run }: Context, end: 'commit' |
 
 /** A call that succeeds has stored all its writes, and one that fails has stored none. */
 export const COMMIT_RULES = {
-  'commits and returns the result, also under `strict`': async ({ client, database }) => {
-    const lease = await createLocker({ strict: true }).acquire('account:1');
+  'commits and returns the result': async ({ client, database }) => {
+    const lease = await createLocker().acquire('account:1');
     for (const id of [1, 2]) expect(await client.transact(lease, () => client.write(id, 70).then(() => id))).toBe(id);
     expect(await database.balances()).toEqual([70, 70, 100]);
   },

@@ -42,10 +42,9 @@ type Exception = {
 
 /** `work` inserts two accounts, and commits in between. */
 async function expectEarlyCommit({ client, database, run, takeWarnings }: Context, work: Work): Promise<void> {
-  const strict = await createLocker({ strict: true }).acquire('strict');
-  await expect(client.transact(strict, work)).rejects.toMatchObject(refusalOf('fencing-early-commit'));
+  await expect(run(work)).rejects.toMatchObject(refusalOf('fencing-early-commit'));
   expect(await database.balances()).toEqual(UNCHANGED);
-  await run(work);
+  await client.transact(await createLocker({ strict: false }).acquire('lenient'), work);
   expect(await database.balances()).toEqual([...UNCHANGED, 0, 0]);
   // A call site warns only once, so a later client in the same spec gets no warning.
   for (const warning of takeWarnings()) expect(warning).toContain('committed a fenced transaction early');
@@ -57,7 +56,7 @@ export const EXCEPTIONS: readonly Exception[] = [
   {
     rules: ['refuses a manual commit, even if the callback catches the error'],
     clients: /on mongodb/,
-    instead: 'lets commitTransaction() commit early, except under `strict`',
+    instead: 'lets commitTransaction() commit early with `strict: false`',
     check: (context) =>
       expectEarlyCommit(context, async (tx) => {
         const { client } = context;
@@ -114,7 +113,7 @@ export const EXCEPTIONS: readonly Exception[] = [
   {
     rules: ['refuses TRUNCATE, which would commit'],
     clients: /^TypeORM/,
-    instead: 'lets TRUNCATE commit early, except under `strict`',
+    instead: 'lets TRUNCATE commit early with `strict: false`',
     check: (context: SqlContext) => expectEarlyCommit(context, (tx) => writeAroundTruncate(context, tx)),
   },
   {
@@ -245,12 +244,11 @@ export const EXCEPTIONS: readonly Exception[] = [
   {
     rules: ['refuses a write on the transaction after its rollback'],
     clients: /^Prisma 8/,
-    instead: 'refuses that write only under `strict`',
-    async check({ client, database }) {
-      const strict = await createLocker({ strict: true }).acquire('strict');
+    instead: 'refuses that write as a mistake that `strict` can allow',
+    async check({ client, database, run }) {
       const gate = new Gate();
       let late: Promise<unknown> | undefined;
-      const call = client.transact(strict, (tx) => {
+      const call = run((tx) => {
         late = gate.pass().then(() => client.insert(tx, 4));
         return decline();
       });

@@ -75,7 +75,7 @@ export const PART_RULES = {
 
   'warns about a call that would have joined a failed transaction, but not about a retry': async (context) => {
     const { client, database, start, takeWarnings } = context;
-    const service = await start(defineService(), { strict: true });
+    const service = await start(defineService());
     const runTask = await failAndLeaveTask(service);
     await runTask(() => service.outer(() => client.write(1, 0)));
     await runTask(() => service.inner('other', () => client.write(2, 0)));

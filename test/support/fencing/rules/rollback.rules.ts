@@ -16,8 +16,7 @@ async function failBeside({ client }: SqlContext, end: Work, hasRunningQuery: bo
     }
   });
   let listener: Promise<void> | undefined;
-  // Without `strict`, TypeORM accepts an implicit commit until the callback has failed.
-  const lease = await createLocker({ strict: true }).acquire('account:1');
+  const lease = await createLocker().acquire('account:1');
   const call = client.transact(lease, async (tx) => {
     await client.query(tx, 'UPDATE accounts SET balance = 0 WHERE id = 1');
     if (hasRunningQuery) attempts.push(Promise.allSettled([client.query(tx, 'SELECT 1 AS one')]));

@@ -34,7 +34,7 @@ for (const [name, [body, options]] of Object.entries(METHODS)) {
 }
 
 const { transactions, joinRepositories, providers = [] } = db;
-const imports = [LockModule.forRoot({ backend: memory(), strict: true, transactions, joinRepositories })];
+const imports = [LockModule.forRoot({ backend: memory(), transactions, joinRepositories })];
 const root = { module: class App {}, imports, providers: [Service, ...providers] };
 const app = await NestFactory.createApplicationContext(root, { logger: false, abortOnError: false });
 const ledger = {

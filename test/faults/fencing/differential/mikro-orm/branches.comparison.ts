@@ -44,7 +44,7 @@ async function wait(delay: number): Promise<void> {
 
 export async function open(version: Version, clientUrl: string) {
   const orders = await openOrders(version, { clientUrl });
-  const app = await startApplication(orders.orm, { reentrant: true, strict: true });
+  const app = await startApplication(orders.orm, { reentrant: true });
   const statementDelays: number[] = [];
   const connection: { execute(...args: unknown[]): Promise<unknown> } = orders.em.getConnection();
   const execute = connection.execute.bind(connection);

@@ -62,7 +62,7 @@ export async function open(version: Version, clientUrl: string, forceUndefined: 
     flushMode: 'commit',
     subscribers: [{ afterFlush }],
   });
-  const app = await startApplication(orders.orm, { key: `key-${forceUndefined}`, strict: true });
+  const app = await startApplication(orders.orm, { key: `key-${forceUndefined}` });
   return { em: orders.em, driver: orders.driver, app, forceUndefined, flushed, ...defineSteps(orders) };
 }
 

@@ -37,8 +37,12 @@ describe.each(['the driver', 'Mongoose'])('a callback that ends its transaction,
   const sessionIds: unknown[] = [];
   const sell = (session: ClientSession) => stock.updateOne({ _id: 'lamp' }, { $inc: { remaining: -1 } }, { session });
 
-  async function run(work: (session: ClientSession) => Promise<unknown>, strict = false): Promise<unknown> {
-    const lease = await fixture.createLocker({ strict }).acquire('sku:lamp');
+  /** Most callbacks here commit by hand, which only `strict: false` allows. */
+  async function run(
+    work: (session: ClientSession) => Promise<unknown>,
+    locker = fixture.createLocker({ strict: false }),
+  ): Promise<unknown> {
+    const lease = await locker.acquire('sku:lamp');
     stock = fixture.stock;
     if (name === 'the driver') return await fencedTransaction(fixture.db, lease, work);
     const connection = await fixture.connectMongoose().asPromise();
@@ -203,12 +207,12 @@ describe.each(['the driver', 'Mongoose'])('a callback that ends its transaction,
   });
 
   it.each(['callback', 'listener'] as const)(
-    'with strict, rolls back if a %s commits and catches the error',
+    'by default, rolls back if a %s commits and catches the error',
     async (from) => {
       const committing = run(async (session) => {
         await sell(session);
         await callFrom[from](() => session.commitTransaction().catch(String));
-      }, true);
+      }, fixture.createLocker());
       await expect(committing).rejects.toMatchObject(refusalOf('fencing-early-commit'));
       expect(await fixture.remaining()).toBe(10);
     },

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { type Collection, type Db, MongoClient } from 'mongodb';
 import { type Connection, Mongoose, type MongooseOptions } from 'mongoose';
 import { memory } from '../../../../../lib/backends/memory/index.js';
-import { type Lease, Locker } from '../../../../../lib/core/index.js';
+import { type Lease, Locker, type LockerOptions } from '../../../../../lib/core/index.js';
 import type { Server } from '../../../../support/servers/start-server.js';
 
 export interface Stock {
@@ -17,7 +17,7 @@ export function useFencing(start: () => Promise<Server>) {
   let client: MongoClient;
   const cleanups: (() => Promise<unknown>)[] = [];
 
-  const createLocker = ({ strict = false } = {}): Locker => {
+  const createLocker = ({ strict }: Pick<LockerOptions, 'strict'> = {}): Locker => {
     const locker = new Locker(memory({ singleProcess: true }), { strict });
     cleanups.push(() => locker.close({ drain: 0 }));
     return locker;

@@ -155,10 +155,14 @@ describe('a joined pool', () => {
     await Promise.all([locker.close(), rival.close()]);
   });
 
-  it('warns about a write on a connection from before the call', async () => {
-    const connection = await pool.connect();
-    await run(() => connection.query(ADD, [1])).finally(() => connection.release());
-    expect(warnings).toEqual([expect.stringContaining('from outside its fenced transaction')]);
+  describe('with `strict: false`', () => {
+    const lenient = useService(() => pgTransactions(original), { strict: false });
+
+    it('warns about a write on a connection from before the call', async () => {
+      const connection = await pool.connect();
+      await lenient.run(() => connection.query(ADD, [1])).finally(() => connection.release());
+      expect(warnings).toEqual([expect.stringContaining('from outside its fenced transaction')]);
+    });
   });
 
   it('fails the call after a rollback to a savepoint, or a BEGIN without COMMIT', async () => {

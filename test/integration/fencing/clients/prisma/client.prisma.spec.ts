@@ -37,8 +37,11 @@ async function open(name: string, url = bank.url): Promise<void> {
   prisma = client.transactions.client as Prisma;
 }
 
-async function run(work: (tx: Prisma) => Promise<unknown>, { key = 'key', on = client.transactions } = {}) {
-  const lease = await createLocker().acquire(key);
+async function run(
+  work: (tx: Prisma) => Promise<unknown>,
+  { key = 'key', on = client.transactions, locker = createLocker() } = {},
+) {
+  const lease = await locker.acquire(key);
   // Shortens the server's timeouts, without the risk of losing the lease on a busy machine.
   Object.defineProperty(lease, 'lengthMs', { value: LEASE_MS });
   try {
@@ -71,7 +74,8 @@ describe.each(['Prisma', 'Prisma 6'])('%s with row-level security', (name) => {
     const on = extend(extension);
     await (on.client as Prisma).account.updateMany({ data: { balance: 1 } });
     expect(warnings).toEqual([]);
-    for (const key of ['a', 'b']) await run((tx) => tx.account.updateMany(EMPTY), { key, on });
+    const locker = createLocker({ strict: false });
+    for (const key of ['a', 'b']) await run((tx) => tx.account.updateMany(EMPTY), { key, on, locker });
     expect(warnings).toEqual([expect.stringMatching(/^NESTJS_LOCKED_FENCING A Prisma extension.*unsafe.*set_config/)]);
   });
 

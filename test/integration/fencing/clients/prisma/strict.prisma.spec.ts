@@ -20,7 +20,9 @@ let prisma: Prisma;
 
 const add = (on: Prisma) => on.account.update({ where: { id: 1 }, data: { balance: { increment: 1 } } });
 const run = (strict: boolean, work: (tx: Prisma) => Promise<unknown>, on = prisma) =>
-  createLocker({ strict }).using('key', (lease) => fencedTransaction(prismaTransactions(on), lease, work));
+  createLocker(strict ? {} : { strict }).using('key', (lease) =>
+    fencedTransaction(prismaTransactions(on), lease, work),
+  );
 
 async function open(extend?: unknown): Promise<void> {
   const tools = (await importTool('prisma/open-prisma.mjs')) as { openPrisma(...args: unknown[]): Promise<Prisma> };

@@ -23,8 +23,8 @@ describe.each(FIXTURE_ENGINES)('the outcome of a fenced transaction with TypeORM
   let id: number;
 
   /** Sells one unit, and then calls `work`. */
-  const run = <T>(work: (manager: EntityManager) => Promise<T>): Promise<T> =>
-    createLocker().using(`stock:${id}`, (lease) =>
+  const run = <T>(work: (manager: EntityManager) => Promise<T>, locker = createLocker()): Promise<T> =>
+    locker.using(`stock:${id}`, (lease) =>
       fencedTransaction(dataSource, lease, (manager) => sell(id)(manager).then(() => work(manager))),
     );
   const subscribe = (subscriber: EntitySubscriberInterface) => dataSource.subscribers.push(subscriber);
@@ -210,7 +210,7 @@ describe.each(FIXTURE_ENGINES)('the outcome of a fenced transaction with TypeORM
     });
 
     it('comes with a warning if a statement commits implicitly', async () => {
-      await run((manager) => manager.query('ANALYZE TABLE stock'));
+      await run((manager) => manager.query('ANALYZE TABLE stock'), createLocker({ strict: false }));
       expect(warnings).toEqual([expect.stringContaining('committed a fenced transaction early')]);
     });
 

@@ -8,6 +8,7 @@ import { allowWarnings } from '../../../../support/allow-warnings.js';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
 import { createStock, FencingFixture, readSold, Stock } from '../../../../support/fencing/fencing.fixture.js';
 import { boot } from '../../../../support/nest/application.js';
+import { refusalOf } from '../../../../support/refusal-of.js';
 
 @Injectable()
 class Shop {
@@ -31,13 +32,13 @@ describe('a locked method that writes through an injected repository', () => {
   let app: Awaited<ReturnType<typeof boot>> | undefined;
   let id: number;
 
-  async function start(joinRepositories?: boolean): Promise<Shop> {
+  async function start(joinRepositories?: boolean, strict?: boolean): Promise<Shop> {
     const imports = [
       TypeOrmModule.forRoot(fixture.options()),
       TypeOrmModule.forFeature([Stock]),
       EventEmitterModule.forRoot(),
     ];
-    app = await boot({ imports, providers: [Shop] }, { backend: memory(), joinRepositories });
+    app = await boot({ imports, providers: [Shop] }, { backend: memory(), joinRepositories, strict });
     return app.get(Shop);
   }
 
@@ -59,8 +60,13 @@ describe('a locked method that writes through an injected repository', () => {
     expect([await readSold(observer, id), warnings]).toEqual([1, []]);
   });
 
-  it('is named in a warning on its first call without the option', async () => {
-    await (await start()).sell(id);
+  it('is refused without the option', async () => {
+    await expect((await start()).sell(id)).rejects.toMatchObject(refusalOf('fencing-outside-write'));
+    expect(await readSold(observer, id)).toBe(0);
+  });
+
+  it('is named in a warning on its first call without the option and without `strict`', async () => {
+    await (await start(false, false)).sell(id);
     expect(warnings).toEqual([expect.stringMatching(/^NESTJS_LOCKED_FENCING Shop\.sell wrote/)]);
   });
 

@@ -50,10 +50,12 @@ describe.each(FIXTURE_ENGINES)("TypeORM's repositories in a fenced transaction o
   let stocks: Repository<Stock>;
   let id: number;
 
-  const run = (work: Step, options: object = JOIN, source = dataSource) =>
-    createLocker().using(`stock:${id}`, { method: `Shop.sell${id}` }, (lease) =>
+  const run = (work: Step, options: object = JOIN, source = dataSource, locker = createLocker()) =>
+    locker.using(`stock:${id}`, { method: `Shop.sell${id}` }, (lease) =>
       fencedTransaction(source, lease, options, work),
     );
+  const runWithoutStrict = (work: Step, options?: object, source?: DataSource) =>
+    run(work, options, source, createLocker({ strict: false }));
   const runAndDecline = (work: Step, options?: object) =>
     expect(run(() => work().then(decline), options)).rejects.toThrow('declined');
   const add = (amount: number, manager = dataSource.manager) => manager.increment(Stock, { id }, 'sold', amount);
@@ -122,7 +124,7 @@ describe.each(FIXTURE_ENGINES)("TypeORM's repositories in a fenced transaction o
     if (engine === 'sqlite') return;
 
     it('causes one warning without the option', async () => {
-      for (let i = 0; i < 2; i++) await runAndDecline(write, {});
+      for (let i = 0; i < 2; i++) await runWithoutStrict(write, {});
       expect(warnings).toEqual([
         expect.stringMatching(/Shop\.sell\d+ wrote .*unsafe.*joinRepositories.*currentTransaction/),
       ]);
@@ -251,7 +253,8 @@ describe.each(FIXTURE_ENGINES)("TypeORM's repositories in a fenced transaction o
   ])('use the pool for %s', async (_, end, later, count) => {
     const gate = new Gate();
     let task: Promise<unknown> | undefined;
-    await Promise.allSettled([run(() => Promise.race([(task = gate.pass().then(later)), end()]))]);
+    const start = count > 0 ? runWithoutStrict : run;
+    await Promise.allSettled([start(() => Promise.race([(task = gate.pass().then(later)), end()]))]);
     gate.open();
     await task;
     expect([await sold(), warnings]).toEqual([1, Array(count).fill(expect.stringContaining('was rolled back'))]);
@@ -278,7 +281,7 @@ describe.each(FIXTURE_ENGINES)("TypeORM's repositories in a fenced transaction o
     it('cause a warning without the option, and find the file locked', async () => {
       // libsql keeps a busy statement open, so its connection is of no further use.
       const source = await fixture.open();
-      await expect(run(() => add(1, source.manager), {}, source)).rejects.toThrow(/locked/);
+      await expect(runWithoutStrict(() => add(1, source.manager), {}, source)).rejects.toThrow(/locked/);
       expect(warnings).toEqual([expect.stringContaining('outside its fenced transaction')]);
     });
 
@@ -311,7 +314,7 @@ describe.each(FIXTURE_ENGINES)("TypeORM's repositories in a fenced transaction o
   });
 
   it.each([JOIN, {}])("warn about an event handler that has joined its publisher's lease, with %j", async (options) => {
-    const locker = createLocker();
+    const locker = createLocker({ strict: false });
     const handle = () => locker.using(`stock:${id}`, { reentrant: true }, () => add(1));
     await locker.using(`stock:${id}`, { method: `Shop.sell${id}` }, (lease) =>
       fencedTransaction(dataSource, lease, options, () => runAsSeparateCaller(handle)),
@@ -335,7 +338,8 @@ describe.each(FIXTURE_ENGINES)("TypeORM's repositories in a fenced transaction o
   it('warn about a write during the rollback', async () => {
     const gate = new Gate();
     dataSource.subscribers.push({ beforeTransactionRollback: () => gate.pass() });
-    await runAndDecline(() => Promise.all([decline(), gate.entered.then(() => add(1)).then(() => gate.open())]));
+    const write = () => gate.entered.then(() => add(1)).then(() => gate.open());
+    await expect(runWithoutStrict(() => Promise.all([decline(), write()]))).rejects.toThrow('declined');
     expect(warnings).toEqual([expect.stringContaining('was rolled back')]);
   });
 

@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { setImmediate, setTimeout } from 'node:timers/promises';
 import { jest } from '@jest/globals';
 import type { INestApplicationContext } from '@nestjs/common';
-import { afterCommit, memory } from 'nestjs-locked';
+import { afterCommit, LockService, memory } from 'nestjs-locked';
 import { DataSource } from 'typeorm';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
 import { createStock, FencingFixture, readSold, Stock } from '../../../../support/fencing/fencing.fixture.js';
@@ -37,7 +37,7 @@ afterAll(() => fixture.stop());
 beforeEach(async () => {
   const Service = defineBank();
   const providers = [Service, { provide: DataSource, useValue: dataSource }];
-  app = await boot({ providers }, { backend: memory({ singleProcess: true }), joinRepositories: true, strict: true });
+  app = await boot({ providers }, { backend: memory({ singleProcess: true }), joinRepositories: true });
   bank = app.get(Service);
   ({ id } = await createStock(dataSource));
 });
@@ -66,12 +66,15 @@ it('keeps two parts apart while their row is locked elsewhere for over half a le
 it('commits a call on another key that a method has started together with a save()', async () => {
   const gate = new Gate();
   dataSource.subscribers.push({ afterInsert: () => gate.pass() });
+  // The memory backend could otherwise grant the key before the method has returned.
+  const rival = await app.get(LockService).acquire('b');
   let call!: Promise<unknown>;
   const outer = bank.debit(() => {
     void dataSource.manager.save(Stock, { id: -id, sold: 0 });
     call = caught(bank.credit(sell));
   });
   await gate.entered;
+  await rival.release();
   await setImmediate();
   gate.open();
   await outer;

@@ -21,7 +21,8 @@ const Account = new EntitySchema({
   columns: { id: { type: 'int', primary: true }, balance: { type: 'int' } },
 });
 const source = await new DataSource({ type: 'postgres', url, entities: [Account], cache: true }).initialize();
-const locker = new Locker(memory());
+// Without `queryRunner`, the write is outside the transaction, and would be refused.
+const locker = new Locker(memory(), { strict: member !== 'queryRunner' });
 
 for (const id of [1, 2]) {
   await locker.using('accounts', (lease) =>

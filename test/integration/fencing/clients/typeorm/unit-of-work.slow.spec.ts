@@ -299,31 +299,6 @@ describe.each([true, false])('a transaction of TypeORM with joinRepositories: %s
     });
   });
 
-  const INNER_LOCK = /\.debit wrote .* taken after BEGIN.*Add the key/;
-  it.each<[string, (round: number) => Promise<unknown>, ...RegExp[]]>([
-    ['a write under using()', () => bank.debit(() => locks.using('c', write)), INNER_LOCK],
-    [
-      'a write under @Locked',
-      () => bank.debit(() => bank.lockOnly('c', write)),
-      /lockOnly acquires its lock inside/,
-      INNER_LOCK,
-    ],
-    ['a write under once()', (round) => bank.debit(() => locks.once(`c:${round}`, write)), INNER_LOCK],
-    [
-      "a write on the caller's transaction",
-      () => dataSource.transaction((outer) => bank.debit(() => sell(outer))),
-      /\.debit wrote on its caller's.*Remove the outer/,
-    ],
-    [
-      "a handler's read after a write",
-      () => bank.debit(() => write().then(() => emit(sold))),
-      /\.debit started an event handler.*afterCommit/,
-    ],
-  ])('warns once about %s', async (_, call, ...messages) => {
-    for (const round of [1, 2]) await call(round);
-    expect(warnings).toEqual(messages.map((message): unknown => expect.stringMatching(message)));
-  });
-
   it('does not warn about ordinary locks, reads and events', async () => {
     app.get(EventEmitter2).on('awaited', sold as Work);
     const work = async (outer: EntityManager) => {
@@ -349,6 +324,36 @@ describe.each([true, false])('a transaction of TypeORM with joinRepositories: %s
     expect(warnings).toEqual([]);
     for (let i = 0; i < 2; i++) await bank.debit(() => manager().transaction(write));
     expect(warnings).toEqual(joins ? [expect.stringMatching(/\.debit began a nested.*afterCommit/)] : []);
+  });
+});
+
+describe.each([true, false])('a transaction of TypeORM with `strict: false` and joinRepositories: %s', (joins) => {
+  useApp(joins, { strict: false });
+  const write = () => sell(joins ? dataSource.manager : currentTransaction());
+
+  const INNER_LOCK = /\.debit wrote .* taken after BEGIN.*Add the key/;
+  it.each<[string, (round: number) => Promise<unknown>, ...RegExp[]]>([
+    ['a write under using()', () => bank.debit(() => locks.using('c', write)), INNER_LOCK],
+    [
+      'a write under @Locked',
+      () => bank.debit(() => bank.lockOnly('c', write)),
+      /lockOnly acquires its lock inside/,
+      INNER_LOCK,
+    ],
+    ['a write under once()', (round) => bank.debit(() => locks.once(`c:${round}`, write)), INNER_LOCK],
+    [
+      "a write on the caller's transaction",
+      () => dataSource.transaction((outer) => bank.debit(() => sell(outer))),
+      /\.debit wrote on its caller's.*Remove the outer/,
+    ],
+    [
+      "a handler's read after a write",
+      () => bank.debit(() => write().then(() => emit(sold))),
+      /\.debit started an event handler.*afterCommit/,
+    ],
+  ])('warns once about %s', async (_, call, ...messages) => {
+    for (const round of [1, 2]) await call(round);
+    expect(warnings).toEqual(messages.map((message): unknown => expect.stringMatching(message)));
   });
 });
 
