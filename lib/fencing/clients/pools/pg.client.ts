@@ -17,9 +17,9 @@ import { createPoolClient, type PooledConnection } from './pool.client.js';
  * A fenced transaction has one connection. Parallel queries on it run one at a time, in the order of their calls, and
  * COMMIT or ROLLBACK follows the last of them. `release()` has no effect on `currentTransaction()`.
  *
- * Await every query. One that is sent on the transaction after a rollback is refused. After a commit, such late queries
- * run unfenced and in order, each in its own transaction, unless `strict` refuses them. Late transaction control,
- * `SET`, cursors and streams are always refused.
+ * Await every query. One that is sent on the transaction after its end is refused. If `strict` allows it, a query after
+ * a commit runs unfenced and in order, in its own transaction. Late transaction control, `SET`, cursors and streams are
+ * always refused.
  */
 export function pgTransactions<Client extends WithMethods<'connect'> & { readonly totalCount: number }>(
   pool: Client,
