@@ -26,7 +26,7 @@ import { MemoryMarks } from './memory.marks.js';
 
 /** Options of {@link memory}. */
 export interface MemoryOptions {
-  /** Confirms that the application runs as a single process. Without this option, `memory()` throws in production. */
+  /** Confirms that the application runs as a single process. Without it, production and staging refuse the backend. */
   readonly singleProcess?: boolean | undefined;
   /** The clock that leases and fencing tokens follow. Defaults to the system clock; tests can pass a fake one. */
   readonly clock?: Clock | undefined;
@@ -53,10 +53,9 @@ export function memory(options: MemoryOptions = {}): LockBackend {
     throw new LockOptionsError('clock', 'must be a Clock: an object with mono(), wall() and setTimer().');
   }
 
-  if (!singleProcess) checkEnvironment();
-
   const backend = new MemoryBackend(clock);
   if (singleProcess) singleProcessBackends.add(backend);
+  else checkEnvironment(backend);
   return backend;
 }
 

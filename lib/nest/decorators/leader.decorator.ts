@@ -8,8 +8,10 @@ import { parseBoolean } from '../../core/contract/option-checks.js';
 import { prepareLead } from '../../core/recipes/recipe-options.js';
 import { warnOnce } from '../../core/warnings/warn.js';
 import { DEFAULT_BACKEND } from '../metadata/default-backend.js';
-import { injectLockService } from '../invocation/lock.binding.js';
+import { getBoundLockService, injectLockService } from '../invocation/lock.binding.js';
 import { formatMethodName, listPrototypes } from '../metadata/lock.metadata.js';
+import { getLocker } from '../service/lock.service.js';
+import { getModuleStrictMode } from '../service/locker.registry.js';
 import { withDecoratorContext } from './option-errors.js';
 
 /** Options of {@link Leader}. */
@@ -34,8 +36,8 @@ type LeaderMethod = (lease: Lease) => unknown;
 const LEADERS = Symbol('nestjs-locked:leaders');
 const APPLICATION = Symbol('nestjs-locked:application');
 
-/** The applications that have started their elections. */
-export const startedApplications = new WeakSet<ModulesContainer>();
+/** For each application that has started its elections, the classes that take part in them. */
+export const startedLeaders = new WeakMap<ModulesContainer, ReadonlySet<unknown>>();
 
 /**
  * Leader election: runs the method in one process at a time, from application startup until shutdown.
@@ -81,7 +83,7 @@ export function Leader(key: string, { backend = DEFAULT_BACKEND, disabled = fals
     });
     if (isDisabled) return;
     injectLockService(target);
-    Object.defineProperty(target, APPLICATION, { set: warnIfStarted, configurable: true });
+    Object.defineProperty(target, APPLICATION, { set: checkLateInstance, configurable: true });
     Inject(ModulesContainer)(target, APPLICATION);
     const definition: LeaderDefinition = { property, key, options: { label: key, ...options }, backendName: backend };
     Reflect.defineMetadata(LEADERS, [...getOwnDefinitions(target), definition], target);
@@ -104,15 +106,26 @@ export function getLeaderDefinitions(prototype: unknown): LeaderDefinition[] {
   return definitions;
 }
 
-/** A lazily loaded module has no lifecycle hooks, so only the injection of a property reveals its instances. */
-function warnIfStarted(this: object, application: ModulesContainer): void {
-  if (!startedApplications.has(application)) return;
+/**
+ * A lazily loaded module has no lifecycle hooks, so only the injection of a property reveals its instances.
+ *
+ * @throws LockUsageError if no instance of the class takes part in the election, and `strict` refuses that
+ */
+function checkLateInstance(this: object, application: ModulesContainer): void {
+  const startedClasses = startedLeaders.get(application);
+  if (!startedClasses) return;
 
-  for (const { property } of getLeaderDefinitions(Object.getPrototypeOf(this))) {
-    warnOnce(
-      'leader-never-runs',
-      `${formatMethodName(this, property)} is a @Leader, but will never run on an instance that was created after startup, such as in a lazily loaded module. Import the module at startup, or call LockService.lead().`,
-    );
+  for (const { property, backendName } of getLeaderDefinitions(Object.getPrototypeOf(this))) {
+    const name = formatMethodName(this, property);
+    const message = `${name} is a @Leader, but will never run on an instance that was created after startup, such as in a lazily loaded module. Import the module at startup, or call LockService.lead().`;
+
+    // NestJS 10 creates the providers of a running module again when a lazily loaded module imports it.
+    if (!startedClasses.has(this.constructor)) {
+      const locker = getLocker(getBoundLockService(this), backendName, name);
+      getModuleStrictMode(locker)?.check('leader-never-runs', message);
+    }
+
+    warnOnce('leader-never-runs', message);
   }
 }
 

@@ -13,8 +13,8 @@ export class ApplicationLocks implements OnModuleInit {
     this.shutdown = new ShutdownSequence(new DiscoveryService(modules));
   }
 
-  onModuleInit(): void {
-    this.lockers.markStarted();
+  onModuleInit(): Promise<void> {
+    return this.lockers.closeIfRefused(() => this.lockers.markStarted());
   }
 }
 

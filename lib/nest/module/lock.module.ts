@@ -15,8 +15,8 @@ import { ConfigurableModuleClass } from './lock.module-definition.js';
  * });
  * ```
  *
- * `forRootAsync` also accepts `useClass` and `useExisting`. See {@link LockOptionsFactory}. Inject only singletons: with a
- * request-scoped dependency, the module opens its backends for each request. Put a tenant in the key instead.
+ * `forRootAsync` also accepts `useClass` and `useExisting`. See {@link LockOptionsFactory}. Inject only singletons: a
+ * request-scoped dependency fails the startup. Put a tenant in the key instead.
  * A provider that the options depend on, even indirectly, must not use `@Locked`, `@Leader` or {@link LockService}.
  *
  * Two imports share their Locker only if they have the same options, and the same URL or backend object. Otherwise a nested

@@ -87,8 +87,8 @@ function createController(decorators: MethodDecorator[], result: unknown): Type<
   return Orders;
 }
 
-async function start(controller: Type): Promise<void> {
-  const imports = [LockModule.forRoot({ backend: memory(), strict: true })];
+async function start(controller: Type, allow: string[] = []): Promise<void> {
+  const imports = [LockModule.forRoot({ backend: memory(), strict: { allow } })];
   const module = await Test.createTestingModule({
     imports,
     controllers: [controller],
@@ -107,7 +107,11 @@ async function expectProtection(): Promise<void> {
   expect(warnings).toEqual([]);
 }
 
-async function expectWarning(name = 'Orders.handle'): Promise<void> {
+/** Also shows that the refusal is right: if its ID is allowed, the work runs without the lock. */
+async function expectRefusal(controller: Type, name = 'Orders.handle'): Promise<void> {
+  await expect(start(controller)).rejects.toThrow(`run without the lock: ${name}. ${ADVICE}`);
+
+  await start(controller, ['module-returned-handler']);
   expect((await pay()).text).toContain('free');
   expect(warnings).toEqual([expect.stringContaining(`run without the lock: ${name}. ${ADVICE}`)]);
 }
@@ -118,16 +122,14 @@ describe.each([...ROUTES, ...ROUTERS])('$title', ({ decorator, createResult }) =
   it.each([
     ['above', [locked, decorator]],
     ['below', [decorator, locked]],
-  ])('warns about @Locked %s its decorator', async (_position, decorators) => {
-    await start(createController(decorators, createResult(probe)));
-    await expectWarning();
+  ])('refuses @Locked %s its decorator', async (_position, decorators) => {
+    await expectRefusal(createController(decorators, createResult(probe)));
   });
 
-  it('warns about an inherited @Locked', async () => {
+  it('refuses an inherited @Locked', async () => {
     @Controller()
     class Gifts extends createController([decorator, locked], createResult(probe)) {}
-    await start(Gifts);
-    await expectWarning('Gifts.handle');
+    await expectRefusal(Gifts, 'Gifts.handle');
   });
 
   it('is protected by @Locked on a service method', async () => {
@@ -165,12 +167,11 @@ describe.each(ROUTERS)('@UseLock on $title', ({ decorator, createResult }) => {
     await expect(started).rejects.toThrow(`Orders.handle: it implements a router of ts-rest or oRPC. ${ADVICE}`);
   });
 
-  it('warns above its decorator if other metadata prevents the refusal', async () => {
-    await start(createController([metadata, useLock, decorator], createResult(probe)));
-    await expectWarning();
+  it('is also refused above its decorator if the method has other metadata', async () => {
+    await expectRefusal(createController([metadata, useLock, decorator], createResult(probe)));
   });
 
-  it('protects the work from below its decorator if other metadata prevents the refusal', async () => {
+  it('protects the work from below its decorator if the method has other metadata', async () => {
     await start(createController([decorator, metadata, useLock], createResult(probe)));
     await expectProtection();
   });

@@ -1,4 +1,4 @@
-// The startup warns about a lock decorator that does not do what its author probably expects.
+// The startup refuses a lock decorator that does not do what its author probably expects.
 
 import { jest } from '@jest/globals';
 import {
@@ -23,8 +23,8 @@ import { boot, callWhileHeldAndFree } from '../../support/nest/application.js';
 
 const processWarnings = captureWarnings();
 
-/** Starts a strict application, and returns what it has logged about its methods. */
-async function getStartupWarnings(
+/** Starts an application, and returns the error of its startup, or else what it has logged about its methods. */
+async function getStartupProblems(
   providers: Type[],
   backends: Pick<LockModuleOptions, 'backend' | 'backends'> = { backend: 'memory:' },
   imports: ModuleMetadata['imports'] = [ScheduleModule.forRoot()],
@@ -32,9 +32,11 @@ async function getStartupWarnings(
   const spy = jest.spyOn(Logger.prototype, 'warn').mockImplementation(() => undefined);
   try {
     const presets = { patient: { wait: '1m' }, long: { lease: '1m' } } as const;
-    const app = await boot({ imports, providers }, { ...backends, strict: true, wait: '5s', presets });
+    const app = await boot({ imports, providers }, { ...backends, wait: '5s', presets });
     await app.close();
     return spy.mock.calls.map(([message]) => String(message)).filter((message) => message.startsWith('These'));
+  } catch (error) {
+    return [`Refused: ${(error as Error).message}`];
   } finally {
     spy.mockRestore();
   }
@@ -62,9 +64,9 @@ describe('@Cron with a plain @Locked', () => {
     ['a preset without `wait`', [Locked('job', { preset: 'long' }), nightly]],
     ['`disabled: false`', [Locked('job'), Cron('0 3 * * *', { disabled: false })]],
     ['a `minHold` that ends within the wait', [Locked('job', { minHold: '1s', onBusy: 'skip' }), nightly]],
-  ])('causes one warning with %s', async (_, decorators) => {
-    expect(await getStartupWarnings([defineWorker(...decorators)])).toEqual([
-      expect.stringMatching(/every instance runs them.*: Worker\.run\. .*`once: 'tick'`/),
+  ])('is refused with %s', async (_, decorators) => {
+    expect(await getStartupProblems([defineWorker(...decorators)])).toEqual([
+      expect.stringMatching(/^Refused: .*every instance runs them.*: Worker\.run\. .*`once: 'tick'`/),
     ]);
   });
 
@@ -77,32 +79,32 @@ describe('@Cron with a plain @Locked', () => {
     ['a @Timeout that replaces the schedule', [Locked('job'), nightly, Timeout(1_000)]],
     ['`disabled: true`', [Locked('job'), Cron('0 3 * * *', { disabled: true })]],
     ['@Interval instead', [Locked('job'), Interval(1_000)]],
-  ])('causes no warning with %s', async (_, decorators) => {
-    expect(await getStartupWarnings([defineWorker(...decorators)])).toEqual([]);
+  ])('starts with %s', async (_, decorators) => {
+    expect(await getStartupProblems([defineWorker(...decorators)])).toEqual([]);
   });
 
   it.each([
     ['the option', memory({ singleProcess: true })],
     ['the URL', 'memory:?singleProcess=true'],
-  ])('causes no warning if %s of its backend declares a single process', async (_, backend) => {
-    expect(await getStartupWarnings([defineWorker(Locked('job'), nightly)], { backend })).toEqual([]);
+  ])('starts if %s of its backend declares a single process', async (_, backend) => {
+    expect(await getStartupProblems([defineWorker(Locked('job'), nightly)], { backend })).toEqual([]);
   });
 
   it('follows the backend that the method names', async () => {
     const Worker = defineWorker(Locked('job', { backend: 'other' }), nightly);
     const [single, shared] = ['memory:?singleProcess=true', 'memory:'];
 
-    expect(await getStartupWarnings([Worker], { backends: { default: shared, other: single } })).toEqual([]);
-    expect(await getStartupWarnings([Worker], { backends: { default: single, other: shared } })).toHaveLength(1);
+    expect(await getStartupProblems([Worker], { backends: { default: shared, other: single } })).toEqual([]);
+    expect(await getStartupProblems([Worker], { backends: { default: single, other: shared } })).toHaveLength(1);
   });
 
   it.each([
     ['no ScheduleModule', [], 0],
     ['`cronJobs: false`', [ScheduleModule.forRoot({ cronJobs: false })], 0],
     ['`intervals: false`', [ScheduleModule.forRoot({ intervals: false })], 1],
-  ])('causes a warning only where cron jobs run: %s', async (_, imports, count) => {
+  ])('is refused only where cron jobs run: %s', async (_, imports, count) => {
     expect(
-      await getStartupWarnings([defineWorker(Locked('job'), nightly)], { backend: 'memory:' }, imports),
+      await getStartupProblems([defineWorker(Locked('job'), nightly)], { backend: 'memory:' }, imports),
     ).toHaveLength(count);
   });
 
@@ -134,8 +136,8 @@ describe('@Cron with a plain @Locked', () => {
       }
     }
 
-    expect(await getStartupWarnings([Inheriting, Extending, Unscheduled, Corrected])).toEqual([
-      expect.stringContaining(': Inheriting.run, Extending.run. '),
+    expect(await getStartupProblems([Inheriting, Extending, Unscheduled, Corrected])).toEqual([
+      expect.stringMatching(/^Refused: .*: Inheriting\.run, Extending\.run\. /),
     ]);
   });
 });
@@ -156,14 +158,13 @@ describe('@UseLock where no interceptor runs', () => {
     ['an SQS event handler', defineWorker(sqsEventHandler, useLock)],
     ['the class of an SQS handler', lockClass(defineWorker(sqsMessageHandler))],
     ['a service class', lockClass(defineWorker())],
-  ])('causes one warning on %s', async (_, type) => {
-    expect(await getStartupWarnings([type])).toEqual([
-      expect.stringMatching(/run without the lock of their @UseLock.*: Worker\.run\. .*@Locked/),
+  ])('is refused on %s', async (_, type) => {
+    expect(await getStartupProblems([type])).toEqual([
+      expect.stringMatching(/^Refused: .*run without the lock of their @UseLock.*: Worker\.run\. .*@Locked/),
     ]);
-    expect(processWarnings).toHaveLength(1);
   });
 
-  it("causes no warning for a controller's helper, or for the handler of an unknown package", async () => {
+  it("starts with a controller's helper, or for the handler of an unknown package", async () => {
     @Controller()
     @useLock
     class Orders {
@@ -177,10 +178,10 @@ describe('@UseLock where no interceptor runs', () => {
       }
     }
     const subscriber = lockClass(defineWorker(SetMetadata('listeners', ['order'])));
-    expect(await getStartupWarnings([Orders, subscriber])).toEqual([]);
+    expect(await getStartupProblems([Orders, subscriber])).toEqual([]);
   });
 
-  it('causes one warning on a class that has only the metadata of TypeScript, NestJS and this package', async () => {
+  it('is refused on a class that has only the metadata of TypeScript, NestJS and this package', async () => {
     @Controller()
     @Injectable()
     @useLock
@@ -199,7 +200,7 @@ describe('@UseLock where no interceptor runs', () => {
       }
     }
 
-    expect(await getStartupWarnings([Worker])).toEqual([expect.stringContaining(': Worker.run. ')]);
+    expect(await getStartupProblems([Worker])).toEqual([expect.stringMatching(/^Refused: .*: Worker\.run\. /)]);
   });
 
   // These imitate a package that marks its handlers, and calls them through the interceptors of NestJS.
@@ -226,9 +227,9 @@ describe('@UseLock where no interceptor runs', () => {
       return Subscriber;
     }
 
-    it.each(['method', 'arrow'] as const)('locks the %s, and causes no warning', async (name) => {
+    it.each(['method', 'arrow'] as const)('locks the %s, and starts', async (name) => {
       const Subscriber = defineSubscriber(name);
-      expect(await getStartupWarnings([Subscriber])).toEqual([]);
+      expect(await getStartupProblems([Subscriber])).toEqual([]);
 
       const app = await boot({ providers: [Subscriber] });
       const subscriber = app.get(Subscriber);
@@ -238,10 +239,10 @@ describe('@UseLock where no interceptor runs', () => {
       expect(results).toEqual(['LOCK_BUSY', 'done']);
     });
 
-    it('still causes a warning for an SQS handler', async () => {
+    it('is still refused for an SQS handler', async () => {
       const Worker = lockClass(defineWorker(sqsMessageHandler));
       mark(Worker, 'run');
-      expect(await getStartupWarnings([Worker])).toEqual([expect.stringContaining(': Worker.run. ')]);
+      expect(await getStartupProblems([Worker])).toEqual([expect.stringMatching(/^Refused: .*: Worker\.run\. /)]);
     });
   });
 

@@ -140,8 +140,9 @@ describe('LockModule', () => {
 
   it('does not bind an instance from a factory when there are several LockModules', async () => {
     const providers = [{ provide: 'factory', useFactory: () => new Orders() }, Orders];
+    const backend = memory();
     const createFeatureModule = (namespace: string) => {
-      @Module({ imports: [LockModule.forRoot({ backend: memory(), isGlobal: false, namespace })], providers })
+      @Module({ imports: [LockModule.forRoot({ backend, isGlobal: false, namespace })], providers })
       class Feature {}
       return Feature;
     };

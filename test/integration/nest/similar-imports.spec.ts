@@ -15,10 +15,15 @@ function createFeature(name: string, locks: DynamicModule) {
   return Feature;
 }
 
+const OPTIONS = { strict: { allow: ['module-separate-memory'] } };
+
 describe('two imports that differ only in private fields or closures', () => {
   it.each<[string, (backend: ReturnType<typeof memory>) => DynamicModule]>([
-    ['forRoot', (backend) => LockModule.forRoot({ backend, isGlobal: false })],
-    ['forRootAsync', (backend) => LockModule.forRootAsync({ useFactory: () => ({ backend }), isGlobal: false })],
+    ['forRoot', (backend) => LockModule.forRoot({ ...OPTIONS, backend, isGlobal: false })],
+    [
+      'forRootAsync',
+      (backend) => LockModule.forRootAsync({ useFactory: () => ({ ...OPTIONS, backend }), isGlobal: false }),
+    ],
   ])('keep their own backends with %s()', async (_name, importLocks) => {
     const names = ['orders', 'billing'];
     @Module({ imports: names.map((name) => createFeature(name, importLocks(memory({ singleProcess: true })))) })

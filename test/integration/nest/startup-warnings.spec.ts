@@ -5,7 +5,6 @@ import { Cron, CronExpression, Interval } from '@nestjs/schedule';
 import { Test } from '@nestjs/testing';
 import { Locked, LockModule, type LockModuleOptions, LockService, memory } from 'nestjs-locked';
 import { getShortestInterval } from '../../../lib/nest/schedule/method.schedule.js';
-import { wrapMethod } from '../../support/nest/application.js';
 
 let warnings: string[];
 
@@ -27,61 +26,7 @@ class Orders {
   pay(id: string): Promise<string> {
     return Promise.resolve(id);
   }
-
-  @Locked('order:<id>')
-  refund(id: string): Promise<string> {
-    return Promise.resolve(id);
-  }
 }
-
-describe('a subclass of a class with @Locked methods', () => {
-  it('causes a warning when it overrides a locked method without a lock', async () => {
-    @Injectable()
-    class Unlocked extends Orders {
-      override pay(id: string): Promise<string> {
-        return Promise.resolve(`unlocked ${id}`);
-      }
-    }
-    await boot(Unlocked);
-    expect(warnings).toEqual([
-      expect.stringMatching(
-        /^These methods override a @Locked method .* may run without a lock: Unlocked\.pay\. Add @Locked/,
-      ),
-    ]);
-  });
-
-  it('advises against a second @Locked if another decorator may hide a call of super', async () => {
-    @Injectable()
-    class Traced extends Orders {
-      @wrapMethod
-      override pay(id: string): Promise<string> {
-        return super.pay(id);
-      }
-    }
-    await boot(Traced);
-    expect(warnings).toEqual([
-      expect.stringMatching(/may run without a lock: Traced\.pay\. .*only if it does not call the base method.*'tick'/),
-    ]);
-  });
-
-  it('causes no warning when the override is locked too or calls super, or when there is no override', async () => {
-    @Injectable()
-    class SafeOverrides extends Orders {
-      @Locked('order:<id>')
-      override pay(id: string): Promise<string> {
-        return Promise.resolve(id);
-      }
-
-      override async refund(id: string): Promise<string> {
-        return `refunded ${await super.refund(id)}`;
-      }
-    }
-    @Injectable()
-    class NoOverrides extends Orders {}
-    await boot(SafeOverrides, NoOverrides);
-    expect(warnings).toEqual([]);
-  });
-});
 
 describe('minHold of a scheduled method', () => {
   it('causes a warning when the lock is still held at the start of the next run', async () => {
@@ -171,10 +116,12 @@ describe('LockModule in two feature modules', () => {
     ]);
   });
 
-  it('warns about two memory backends, whose locks do not exclude each other', async () => {
-    expect(
-      await canOverlap(createFeatureModule({ backend: memory() }), createFeatureModule({ backend: memory() })),
-    ).toBe(true);
+  it('warns about two memory backends that both imports allow, whose locks do not exclude each other', async () => {
+    const createModule = (allow = ['module-separate-memory']) =>
+      createFeatureModule({ backend: memory(), strict: { allow } });
+
+    await expect(canOverlap(createModule(), createModule([]))).rejects.toThrow('its own memory backend');
+    expect(await canOverlap(createModule(), createModule())).toBe(true);
     expect(warnings).toEqual([expect.stringMatching(/each time with its own memory backend/)]);
   });
 });
@@ -196,9 +143,10 @@ describe('a dependency of forRootAsync()', () => {
     await app.close();
   }
 
-  it('causes a warning if it depends on a request-scoped provider', async () => {
-    await bootWithScope(Scope.REQUEST);
-    expect(warnings).toEqual([expect.stringMatching(/^LockModule is request-scoped.* Inject only singletons/)]);
+  it('fails the startup if it depends on a request-scoped provider', async () => {
+    await expect(bootWithScope(Scope.REQUEST)).rejects.toThrow(
+      /^LockModule is request-scoped.* Inject only singletons/,
+    );
   });
 
   it.each([Scope.DEFAULT, Scope.TRANSIENT])('causes no warning in the scope %s', async (scope) => {

@@ -14,8 +14,6 @@ import { importCode, replacePassage } from './import-example.js';
 allowWarnings(/^\[Cron\] Missed execution deadline/);
 // One test calls a job in place of its timer.
 allowWarnings(/^NESTJS_LOCKED_JOB SettlementService\.settle was called directly/);
-// The guide's wrong example with a plain lock.
-allowWarnings(/These @Cron methods wait for their lock/);
 
 interface Example {
   readonly AppModule: Type;
@@ -77,8 +75,13 @@ it('runs each tick of a schedule from configuration on one of two instances', as
   expect(getLines()).toEqual([...new Set(getLines())]);
 });
 
-it('runs a job with a plain lock on every instance', async () => {
-  const instances = [await start(withJob(plainLock)), await start(withJob(plainLock))];
+it('refuses a job with a plain lock', async () => {
+  await expect(start(withJob(plainLock))).rejects.toThrow('every instance runs them');
+});
+
+it('runs a job with a plain lock and `wait` on every instance', async () => {
+  const code = withJob(replacePassage(plainLock, "'settle'", "'settle', { wait: '1m' }"));
+  const instances = [await start(code), await start(code)];
   const timers = instances.flatMap(({ app }) => [...app.get(SchedulerRegistry).getCronJobs().values()]);
   await Promise.all(timers.map((timer) => timer.fireOnTick()));
   await until(() => getLines().length >= 2);

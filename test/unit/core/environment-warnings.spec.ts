@@ -1,13 +1,14 @@
 // Settings that show a missing or unexpected environment variable.
 
 import { Locker, memory } from 'nestjs-locked';
+import { provideFakeLocks } from 'nestjs-locked/testing';
 import { captureWarnings } from '../../support/capture-warnings.js';
 
 const warnings = captureWarnings();
 
 describe('a namespace', () => {
   async function lockIn(namespace: string): Promise<string> {
-    const locker = new Locker(memory(), { namespace, strict: true });
+    const locker = new Locker(memory(), { namespace, strict: { allow: ['key-namespace-missing-value'] } });
     const storeKey = await locker.using('order', { namespace }, (lease) => lease.storeKey);
     await locker.close();
     return storeKey;
@@ -21,6 +22,14 @@ describe('a namespace', () => {
     },
   );
 
+  it.each([' shop', 'shop\n', '\tshop\r\n'])('%j means the trimmed namespace', async (namespace) => {
+    expect(await lockIn(namespace)).toBe('shop:order');
+  });
+
+  it.each([' \n', 'my shop', 'shop\n-eu'])('%j is invalid', async (namespace) => {
+    await expect(lockIn(namespace)).rejects.toThrow('must have 1 to 64 characters');
+  });
+
   it.each(['shop-production', 'nullable', 'annull', 'nan', 'x7NaNQ2'])('%s causes no warning', async (namespace) => {
     await lockIn(namespace);
     expect(warnings).toEqual([]);
@@ -28,6 +37,14 @@ describe('a namespace', () => {
 });
 
 describe('the memory backend', () => {
+  async function lock(locker: Locker): Promise<string> {
+    try {
+      return await locker.using('order', () => 'ran');
+    } finally {
+      await locker.close();
+    }
+  }
+
   const environment = process.env['NODE_ENV'];
   afterEach(() => {
     process.env['NODE_ENV'] = environment;
@@ -43,14 +60,20 @@ describe('the memory backend', () => {
     'prod_eu',
     'preprod',
     'uat',
-  ])('warns once if NODE_ENV is %j, unless `singleProcess` is set', (value) => {
+  ])('is refused if NODE_ENV is %j, unless `singleProcess` is set or its ID is allowed', async (value) => {
     process.env['NODE_ENV'] = value;
-    memory({ singleProcess: true });
+    expect(await lock(new Locker(memory({ singleProcess: true })))).toBe('ran');
     expect(warnings).toEqual([]);
 
-    memory();
-    memory();
+    await expect(new Locker(memory()).ping()).rejects.toThrow("'memory-deployed'");
+    await expect(lock(new Locker(memory()))).rejects.toThrow("'memory-deployed'");
+    expect(await lock(new Locker(memory(), { strict: { allow: ['memory-deployed'] } }))).toBe('ran');
     expect(warnings).toEqual([expect.stringMatching(/^NESTJS_LOCKED_MEMORY NODE_ENV is .*singleProcess.*$/)]);
+  });
+
+  it('is not refused in the fake locks', async () => {
+    process.env['NODE_ENV'] = 'staging';
+    expect(await provideFakeLocks().locks.using('order', () => 'ran')).toBe('ran');
   });
 
   it.each(['development', 'test', 'local', 'e2e', 'product-tests', ''])('is quiet if NODE_ENV is %j', (value) => {

@@ -190,11 +190,10 @@ describe('a job class with one instance per tenant', () => {
   const provide = (Report: new (tenant: string) => object) =>
     ['a', 'b', 'c'].map((tenant) => ({ provide: tenant, useFactory: () => new Report(tenant) }));
 
-  it('causes a warning if the instances share the key', async () => {
-    await fleet.start(provide(fleet.defineJob(Cron('0 3 * * *'))));
-    expect(fleet.warnings).toEqual([
-      expect.stringMatching(/several instances with the same key.*Report\.write.*key function/),
-    ]);
+  it('is refused if the instances share the key', async () => {
+    await expect(fleet.start(provide(fleet.defineJob(Cron('0 3 * * *'))))).rejects.toThrow(
+      /several instances with the same key.*Report\.write.*key function/,
+    );
   });
 
   it('runs each instance as a job of its own if a function builds the key', async () => {
@@ -226,7 +225,7 @@ describe('a job class with one instance per tenant', () => {
 });
 
 describe('two jobs whose keys are only equal with the namespace of the module', () => {
-  it('start with a warning, and keep their own schedules', async () => {
+  it('are refused', async () => {
     class Reports {
       @Cron('0 3 * * *', UTC)
       @Locked('report', { once: 'tick' })
@@ -242,9 +241,8 @@ describe('two jobs whose keys are only equal with the namespace of the module', 
         return Promise.resolve();
       }
     }
-    await fleet.start([Reports], {}, { namespace: 'shop' });
-    await fleet.advanceTo('05T04:01');
-    expect(fleet.runs).toEqual(['05T03:00:00', '05T04:00:00']);
-    expect(fleet.warnings).toEqual([expect.stringMatching(/Reports\.early and Reports\.late use the same key/)]);
+    await expect(fleet.start([Reports], {}, { namespace: 'shop' })).rejects.toThrow(
+      'Reports.early and Reports.late use the same key',
+    );
   });
 });

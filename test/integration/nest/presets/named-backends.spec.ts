@@ -12,6 +12,7 @@ describe('imports that share only a named backend', () => {
         isGlobal: false,
         backends: { default: createBackend(), shared },
         presets: { pay: { wait } },
+        strict: { allow: ['module-separate-memory'] },
       }),
     );
     return startModule({ imports });
