@@ -58,7 +58,8 @@ describe("with 'deep-hash', two imports of forRoot()", () => {
   });
 
   it('are merged if only their backend objects differ, except on NestJS 10', async () => {
-    const createOptions = () => ({ backend: memory({ singleProcess: true }) });
+    const strict = { allow: ['module-separate-memory'] };
+    const createOptions = () => ({ backend: memory({ singleProcess: true }), strict });
     const outcome = await nestCalls(createOptions(), createOptions());
     expect(outcome).toEqual({ isMerged: !IS_NESTJS_10, isJoined: !IS_NESTJS_10 });
   });
