@@ -83,6 +83,23 @@ describe('leader election', () => {
     },
   );
 
+  test.each([
+    ['returns', () => undefined],
+    ['throws', () => Promise.reject(new Error('callback failed'))],
+  ])('aborts the signal before the release, if the callback %s', async (_how, work) => {
+    const aborts: unknown[] = [];
+    const leading = fixture.locker.lead('feed', ({ signal }) => {
+      signal.addEventListener('abort', () => aborts.push(signal.reason, fixture.backend.count('release')));
+      return work();
+    });
+    await fixture.clock.advance(500);
+
+    expect(aborts).toEqual([expect.any(LockUsageError), 0]);
+    expect(fixture.backend.count('release')).toBe(1);
+    fixture.locker.stepDown();
+    await leading;
+  });
+
   test('reports an error thrown after stepDown() as a background error', async () => {
     const fault = new Error('could not write the last page');
     const backgroundErrors: unknown[] = [];
