@@ -57,18 +57,18 @@ export class CallList {
     timer.cancel();
   }
 
-  /** A revoked callback keeps running, so the callers that wait for its key are rejected before they can start beside it. */
+  /** A callback that is cut off may keep its key until that expires, so the callers that wait for the key are rejected. */
   #stop(calls: readonly Call[]): void {
     for (const call of calls) call.isStopped = true;
     const leases = calls.flatMap((call) => call.leases);
-    const revokedKeys = new Set(leases.filter(({ blocksKey }) => blocksKey).map(({ storeKey }) => storeKey));
+    const cutOffKeys = new Set(leases.filter(({ blocksKey }) => blocksKey).map(({ storeKey }) => storeKey));
 
     for (const queue of this.queues.values()) {
       const error = new LockShutdownError({ key: queue.storeKey, backend: this.context.backend.name });
-      queue.rejectWaiters(error, (call) => call.isStopped || revokedKeys.has(queue.storeKey));
+      queue.rejectWaiters(error, (call) => call.isStopped || cutOffKeys.has(queue.storeKey));
     }
 
-    for (const lease of leases) lease.loseAndFreeKey('shutdown');
+    for (const lease of leases) lease.cutOff();
     for (const call of calls) call.endExtension();
   }
 }

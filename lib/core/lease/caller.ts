@@ -1,4 +1,3 @@
-import type { LostReason } from '../contract/errors.js';
 import type { Settings } from '../contract/options.js';
 
 /** A lease, as its call and the calls nested in it see it. */
@@ -12,7 +11,7 @@ export interface CallerLease {
 export interface OwnLease extends CallerLease {
   /** Unlike `isLive`, this stays true while the work under a lease that an operator has revoked is stopping. */
   readonly blocksKey: boolean;
-  loseAndFreeKey(reason: LostReason): void;
+  cutOff(): void;
 }
 
 /** The leases that an async context holds: those of one call, linked to those of the enclosing calls. */

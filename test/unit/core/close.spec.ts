@@ -1,4 +1,4 @@
-import { LockBackendError, LockShutdownError } from '../../../lib/core/index.js';
+import { LockBackendError, type Locker, LockShutdownError } from '../../../lib/core/index.js';
 import { delayRequest, blackhole, fails } from '../../support/core/faulty-backend.js';
 import { failure, gate, listenForWarnings, NO_LEAKS, Fixture, watch } from '../../support/core/fixture.js';
 
@@ -57,12 +57,74 @@ describe('shutdown', () => {
     expect([reasons.length, closed.state]).toEqual([0, 'pending']);
     await fixture.clock.advance(1);
     expect(reasons).toMatchObject([{ code: 'LOCK_LOST', reason: 'shutdown' }]);
+    await fixture.clock.advance(999);
+    expect(closed.state).toBe('pending');
+    await fixture.clock.advance(1);
     expect(closed.state).toBe('done');
     expect(fixture.clock.pendingTimers).toBe(0);
-    expect(await fixture.probeToken('k')).toBeDefined();
+    expect(await fixture.probeToken('k')).toBeUndefined();
     forever.open();
     await fixture.settle();
     expect(work.error).toMatchObject({ code: 'LOCK_LOST', reason: 'shutdown' });
+  });
+
+  const hang = (): Promise<void> => gate().opened;
+
+  test.each<[string, (locker: Locker) => Promise<unknown>]>([
+    ['using()', (locker) => locker.using('k', hang)],
+    ['using() with several keys', (locker) => locker.using(['j', 'k'], hang)],
+    ['a read lock', (locker) => locker.using('k', { mode: 'shared' }, hang)],
+    ['a permit', (locker) => locker.using('k', { permits: 2 }, hang)],
+    ['acquire()', (locker) => locker.acquire('k')],
+    ['once()', (locker) => locker.once('k', { keep: '1h' }, hang)],
+    ['a leader', (locker) => locker.lead('k', hang)],
+    [
+      'a nested call that has outlived its holder',
+      (locker) => locker.using('k', () => void watch(locker.using('k', { reentrant: true }, hang))),
+    ],
+  ])('leaves the key of %s to expire, if its work outlasts the drain', async (_holder, hold) => {
+    const locker = fixture.createLocker({ lease: '9s' });
+    watch(hold(locker));
+    await fixture.settle();
+
+    const closed = watch(locker.close({ drain: '1s' }));
+    await fixture.clock.advance(1_000);
+    expect(closed.state).toBe('done');
+
+    await fixture.clock.advance(7_500);
+    expect(await fixture.probeToken('k')).toBeUndefined();
+    await fixture.clock.advance(500);
+    expect(await fixture.probeToken('k')).toBeDefined();
+  });
+
+  test('frees the key as soon as a holder has stopped on its signal, and not earlier', async () => {
+    const step = gate();
+    watch(
+      fixture.locker.using('k', async ({ signal }) => {
+        while (!signal.aborted) await step.opened;
+      }),
+    );
+    await fixture.settle();
+
+    const closed = watch(fixture.locker.close({ drain: '1s' }));
+    await fixture.clock.advance(1_200);
+    expect(await fixture.probeToken('k')).toBeUndefined();
+
+    step.open();
+    await fixture.settle();
+    expect(closed.state).toBe('done');
+    expect(await fixture.probeToken('k')).toBeDefined();
+  });
+
+  test('frees the first key of a call that still waits for its second', async () => {
+    await fixture.createLocker().acquire('b');
+    watch(fixture.locker.using(['a', 'b'], hang));
+    await fixture.settle();
+
+    watch(fixture.locker.close({ drain: 0 }));
+    await fixture.clock.advance(0);
+
+    expect(await fixture.probeToken('a')).toBeDefined();
   });
 
   test('F10: drains reentrant calls too, and rejects reentrant waiters when the drain ends', async () => {

@@ -1,5 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { every } from '../../../lib/core/index.js';
+import { DEFAULT_SETTINGS } from '../../../lib/core/contract/prepare.js';
 import { getProbe } from '../../../lib/core/locker-probe.js';
 import { parseJobRecord } from '../../../lib/core/recipes/once/job-record.js';
 import { blackhole, delayRequest, type Fault, never, replyLost } from '../../support/core/faulty-backend.js';
@@ -35,6 +36,8 @@ describe('a job that ignores its signal during a shutdown', () => {
     const first = (await readRecord()).run!;
     expect(first.attempt).toBe(1);
     await fixture.clock.advance(1_000);
+    expect((await readRecord()).run).toMatchObject({ id: first.id, attempt: 0 });
+    await fixture.clock.advance(DEFAULT_SETTINGS.leaseMs);
     const second = (await readRecord()).run!;
     expect(second.id).not.toBe(first.id);
     expect(second.attempt).toBe(1);
@@ -67,13 +70,14 @@ describe('a job that ignores its signal during a shutdown', () => {
     expect([run, last?.outcome]).toEqual([undefined, 'done']);
   });
 
-  it('releases its lock and lets the shutdown end if the refund gets no reply', async () => {
+  it('lets its lock expire and the shutdown end if the refund gets no reply', async () => {
     const shutdown = await shutDownDuring(never, blackhole);
     await fixture.clock.advance(DRAIN_MS + 1_000);
     expect(await fixture.probeToken('job')).toBeUndefined();
     await fixture.clock.advance(1_100);
     await fixture.settle();
     expect(shutdown.state).toBe('done');
+    await fixture.clock.advance(DEFAULT_SETTINGS.leaseMs);
     expect(await fixture.probeToken('job')).toBeDefined();
   });
 });

@@ -90,13 +90,13 @@ describe("an application's `beforeApplicationShutdown()` hook", () => {
 
   it.each([FeatureModule, GlobalModule])('in %p can wait for longer than `shutdown.wait`', async (module) => {
     const holder = new Locker(fleet.backend);
-    await holder.acquire('flush');
+    const lease = await holder.acquire('flush');
     const imports = [LockModule.forRoot({ backend: fleet.backend }), module, ScheduleModule.forRoot()];
     const app = await Test.createTestingModule({ imports }).compile();
     await app.init();
     const closing = app.close();
     await fleet.advance(3 * SECOND);
-    await Promise.all([closing, holder.close({ drain: 0 }), fleet.advance(SECOND)]);
+    await Promise.all([closing, lease.release(), holder.close(), fleet.advance(SECOND)]);
     expect(outcomes).toEqual(['flushed']);
   });
 });

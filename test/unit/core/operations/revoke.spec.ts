@@ -205,7 +205,7 @@ describe('revoke()', () => {
     expect(backend.count('release')).toBe(1);
   });
 
-  test('`maxHold` and shutdown still limit how long a revoked lease blocks the key', async () => {
+  test('`maxHold` still limits how long a revoked lease blocks the key, and a shutdown lets it expire', async () => {
     holder.hold('a', { lease: '1h', maxHold: '10s' });
     holder.hold('b', { lease: '1h' });
     await fleet.clock.advance(VISIBLE_MS);
@@ -217,6 +217,8 @@ describe('revoke()', () => {
       'held',
     ]);
     await fleet.finish(holder.locks.close({ drain: '1s' }));
+    expect((await operator.locks.inspect('b')).state).toBe('heldByUnknown');
+    await fleet.clock.advance(3_600_000);
     expect((await operator.locks.inspect('b')).state).toBe('free');
   });
 
