@@ -11,7 +11,7 @@ import type { LockEvent } from '../../core/diagnostics/channel.js';
 import { getProbe } from '../../core/locker-probe.js';
 import type { CallObserver } from '../../core/diagnostics/observed-call.js';
 import type { Locker } from '../../core/locker.js';
-import { getBacklog } from '../../nest/messages/backlog.js';
+import { getBacklog, getLocalBacklog } from '../../nest/messages/backlog.js';
 import { BackendStatus } from '../backend-status.js';
 import { isRoutineRefusal, type LockLabels, toLockLabels } from '../labels.js';
 import { type CounterName, type GaugeName, type HistogramName, LOST_REASONS, REFUSAL_CODES } from './definitions.js';
@@ -91,7 +91,8 @@ export class LockMetrics {
       const now = context.clock.mono();
 
       if (name === 'waiting') {
-        for (const settings of getBacklog(locker).queuedCalls) update(settings, (count) => count + 1);
+        const queuedCalls = [...getBacklog(locker).queuedCalls, ...getLocalBacklog(locker).queuedCalls];
+        for (const settings of queuedCalls) update(settings, (count) => count + 1);
       }
 
       for (const queue of queues.values()) {

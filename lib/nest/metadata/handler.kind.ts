@@ -134,6 +134,16 @@ export function isEventHandler(method: object): boolean {
 
 /** Whether the method has `@EventPattern` or `@OnEvent`, or is the handler of a CQRS `@EventsHandler`. */
 export function handlesEvents(method: object, property: string | symbol, type: object): boolean {
-  const isCqrsHandler = property === 'handle' && Reflect.hasMetadata(CQRS_EVENTS_HANDLER, type);
-  return isCqrsHandler || isEventHandler(method) || Reflect.hasMetadata(EVENT_LISTENER, method);
+  return isCqrsEventHandler(property, type) || isEventHandler(method) || Reflect.hasMetadata(EVENT_LISTENER, method);
+}
+
+/** Whether the method is the handler of a CQRS `@EventsHandler`. */
+export function isCqrsEventHandler(property: string | symbol, type: unknown): boolean {
+  return property === 'handle' && Reflect.hasMetadata(CQRS_EVENTS_HANDLER, Object(type) as object);
+}
+
+/** Returns the event of each `@OnEvent` on the method. */
+export function getListenedEvents(method: unknown): unknown[] {
+  const listeners: unknown = Reflect.getMetadata(EVENT_LISTENER, Object(method) as object) ?? [];
+  return ([listeners].flat() as { readonly event?: unknown }[]).map(({ event }) => event);
 }

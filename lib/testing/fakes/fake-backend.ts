@@ -9,6 +9,7 @@ import {
 } from '../../core/contract/backend.js';
 import { MAX_LEASE_MS } from '../../core/contract/deadline.js';
 import { MemoryBackend } from '../../backends/memory/index.js';
+import { simulateBusyKeys } from '../../nest/messages/local-events.js';
 
 /** What a test has observed and asked for. `FakeLocks` shares it with its lockers and backends. */
 export class FakeKeys {
@@ -49,7 +50,9 @@ export class FakeBackend implements LockBackend {
   readonly #holds = new Set<TrackedHold>();
   #waitListener: ((key: string) => void) | undefined;
 
-  constructor(private readonly keys: FakeKeys) {}
+  constructor(private readonly keys: FakeKeys) {
+    simulateBusyKeys(this, (key) => keys.busy.has(key));
+  }
 
   /** Calls `listener` whenever callers wait for a key that the simulated process holds. */
   onSimulatedWait(listener: (key: string) => void): void {
