@@ -55,7 +55,7 @@ export class Call implements Caller, FifoEntry<Call> {
 
   /**
    * A caller that has queued outside the Locker is an event that must keep its place in the backend's queue, and its
-   * backlog ends the wait. An event handler that waits for its publisher finishes the publisher's work.
+   * backlog ends the wait. A call that waits for the holder that has started it finishes that holder's work.
    */
   get isWaitCapped(): boolean {
     return this.settings.queuedMs === undefined && !this.awaitedLease;

@@ -1,6 +1,7 @@
+import { isAwaitedBy } from '../async-context/async-trace.js';
 import type { InternalLease } from './internal-lease.js';
 import { isKept } from './kept-scopes.js';
-import { type LeaseScope, searchHeld, searchInherited } from './lease-scope.js';
+import { hasLease, isSubscriberOf, type LeaseScope, searchHeld, searchInherited } from './lease-scope.js';
 import { findByKey } from './lease-set.js';
 
 /** Finds a live lease on this key and Locker that the current async context holds and a reentrant call may join. */
@@ -11,6 +12,17 @@ export function findJoinableLease(locker: object, storeKey: string): InternalLea
 /** Like {@link findJoinableLease}, for the leases that the current async context has inherited. */
 export function findInheritedLease(locker: object, storeKey: string): InternalLease | undefined {
   return searchInherited((scope) => getJoinable(scope, locker, storeKey));
+}
+
+/**
+ * Whether the holder of `lease`, which the current async context holds, provably awaits the calling async function. The
+ * source of a locked Observable and a locked stream always count as awaited. Call it after an `await`.
+ */
+export function isAwaitedByHolder(lease: InternalLease): boolean {
+  const holder = searchHeld((scope) => (holds(scope, lease) ? scope : undefined));
+  if (!holder || isSubscriberOf(holder)) return false;
+  const innermost = searchHeld((scope) => (scope === holder || isInRunningSource(scope) ? scope : undefined));
+  return innermost?.isUntraceable === true || isAwaitedBy(holder.awaiter);
 }
 
 /** Whether the current async context is a reentrant call on `lease`, at any depth. */
@@ -26,6 +38,14 @@ export function mayJoin(scope: LeaseScope, lease: InternalLease): boolean {
 function getJoinable(scope: LeaseScope, locker: object, storeKey: string): InternalLease | undefined {
   const lease = scope.locker === locker ? findByKey(scope.leases, 'storeKey', storeKey) : undefined;
   return lease && mayJoin(scope, lease) ? lease : undefined;
+}
+
+function holds({ leases }: LeaseScope, lease: InternalLease): boolean {
+  return findByKey(leases, 'storeKey', lease.storeKey) === lease;
+}
+
+function isInRunningSource(scope: LeaseScope): boolean {
+  return scope.isUntraceable && hasLease(scope) && !isSubscriberOf(scope);
 }
 
 function hasJoined({ leases }: LeaseScope, lease: InternalLease): boolean {

@@ -273,17 +273,14 @@ describe('event handlers that start under a lock', () => {
 
   describe('if the publisher waits for the listener in another way', () => {
     it.each([
-      ['one key', [KEY], { wait: 20 }],
-      ['`wait: 0`', [KEY], { wait: 0 }],
-      ["`onBusy: 'skip'`", [KEY], { wait: 20, onBusy: 'skip' }],
-      ['several keys', ['a', KEY, 'z'], { wait: 20 }],
-    ])('joins at the end of the wait with %s, and warns once', async (method, keys, options) => {
+      ['one key', [KEY], { wait: 20 }, 'LOCK_TIMEOUT'],
+      ['`wait: 0`', [KEY], { wait: 0 }, 'LOCK_BUSY'],
+      ["`onBusy: 'skip'`", [KEY], { wait: 20, onBusy: 'skip' }, undefined],
+      ['several keys', ['a', KEY, 'z'], { wait: 20 }, 'LOCK_TIMEOUT'],
+    ])('does not join at the end of the wait with %s', async (_, keys, options, outcome) => {
       await start();
-      await locks.using(KEY, async ({ token }) => {
-        const call = () => locks.using(keys, { ...(options as object), method }, (leases) => leases.of(KEY).token);
-        expect([await runInListener(call), await runInListener(call)]).toEqual([token, token]);
-      });
-      expect(warnings).toEqual([expect.stringMatching(/^NESTJS_LOCKED_REENTRANCY .*event handler.*`reentrant: true`/)]);
+      const call = () => locks.using(keys, options as object, () => 'ran');
+      expect(await locks.using(KEY, () => runInListener(call))).toBe(outcome);
     });
 
     it('joins immediately with `reentrant: true`, also as a module default', async () => {
@@ -298,65 +295,6 @@ describe('event handlers that start under a lock', () => {
       await start();
       const call = () => locks.using(KEY, { wait: 20, reentrant: false }, () => 'ran');
       expect(await locks.using(KEY, () => runInListener(call))).toBe('LOCK_TIMEOUT');
-    });
-
-    it('does not join a later lease on the key', async () => {
-      await start();
-      const [next, result] = await locks.using(KEY, () => [
-        detached(() => locks.acquire(KEY)),
-        runInListener(() => locks.using(KEY, { wait: 20 }, () => 'ran')),
-      ]);
-      expect(await result).toBe('LOCK_TIMEOUT');
-      await (await next).release();
-    });
-
-    it('lets several listeners with several keys join', async () => {
-      await start();
-      const call = () => locks.using(['a', KEY], { wait: 200, method: 'Fees.split' }, () => setImmediate('ran'));
-      const results = await locks.using(KEY, () => Promise.all([call, call, call].map(runInListener)));
-      expect(results).toEqual(['ran', 'ran', 'ran']);
-    });
-
-    it.each(['exclusive', 'shared'] as const)(
-      'joins if the publisher is stuck on a key of the listener (%s)',
-      async (mode) => {
-        await start([], { wait: '1h', checkOrder: false });
-        const call = () => locks.using('stats', () => locks.using(KEY, { method: `Stats.${mode}` }, () => 'ran'));
-        const results = await locks.using(KEY, async () => {
-          const listener = runInListener(call);
-          return [await locks.using('stats', { mode, wait: '4s' }, () => 'published'), await listener];
-        });
-        expect([results, warnings]).toEqual([
-          ['published', 'ran'],
-          [expect.stringContaining(`joined by Stats.${mode}`)],
-        ]);
-      },
-    );
-
-    it('does not join because of a call that the publisher has only started', async () => {
-      await start([], { checkOrder: false });
-      const order: string[] = [];
-      const { pending } = await locks.using(KEY, async () => {
-        const listener = runInListener(() =>
-          locks.using('audit', () => locks.using(KEY, () => order.push('listener'))),
-        );
-        const audit = locks.using('audit', () => undefined);
-        // Long enough for two checks for a deadlock.
-        await setTimeout(250);
-        order.push('publisher');
-        return { pending: [listener, audit] };
-      });
-      await Promise.all(pending);
-      expect([order, warnings]).toEqual([['publisher', 'listener'], []]);
-    });
-
-    it('does not join after a timeout on another key', async () => {
-      await start();
-      const other = await locks.acquire('z');
-      const call = () => locks.using([KEY, 'z'], { mode: 'shared', wait: 20, method: 'Fees.read' }, () => 'ran');
-      const result = await locks.using(KEY, { mode: 'shared' }, () => runInListener(call));
-      await other.release();
-      expect([result, warnings]).toEqual(['LOCK_TIMEOUT', []]);
     });
 
     it("only warns if the listener waits for the publisher's key in the wrong order", async () => {

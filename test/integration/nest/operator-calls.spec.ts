@@ -79,32 +79,25 @@ afterEach(() => app.close());
 describe('a locked call in the subscriber of a locked Observable', () => {
   const saveEach = concatMap(() => account.save());
 
-  it.each([
-    ['an Observable', () => account.feed()],
-    ['an Observable with only two values', () => account.feed(2)],
-    ['a Promise of an Observable', () => defer(() => account.feedLater()).pipe(concatAll())],
-  ])('causes one warning if it runs beside %s', async (_, feed) => {
-    await lastValueFrom(feed().pipe(saveEach));
-    expect(warnings).toEqual([
-      expect.stringMatching(/joined by Account\.save in the subscriber .*toArray\(\), concatAll\(\)/),
-    ]);
-  });
-
-  it('causes the warning after many ordinary nested calls of its method', async () => {
-    for (let i = 0; i < 20; i++) await lastValueFrom(account.feedAndSave());
-    await lastValueFrom(account.feed().pipe(saveEach));
-    expect(warnings).toHaveLength(1);
-  });
-
-  it('still joins the lease', async () => {
-    const joinAtOnce = concatMap(() => {
+  const hasJoined = (options = {}) =>
+    concatMap(async () => {
       const { token } = currentLease();
-      return app.get(LockService).using('account', { wait: 0 }, (lease) => lease.token === token);
+      return await app.get(LockService).using('account', options, (lease) => lease.token === token);
     });
-    expect(await lastValueFrom(account.feed().pipe(joinAtOnce, take(1)))).toBe(true);
+
+  it('joins the lease with `reentrant: true`', async () => {
+    expect(await lastValueFrom(account.feed().pipe(hasJoined({ reentrant: true }), take(1)))).toBe(true);
+  });
+
+  it('does not join the lease when its wait ends', async () => {
+    const error = { code: 'LOCK_USAGE', message: expect.stringContaining('`reentrant: true`') };
+    await expect(lastValueFrom(account.feed().pipe(hasJoined({ wait: 0 })))).rejects.toMatchObject(error);
   });
 
   it.each([
+    ['beside an Observable', 20, () => account.feed().pipe(saveEach)],
+    ['beside an Observable with only two values', 4, () => account.feed(2).pipe(saveEach)],
+    ['beside a Promise of an Observable', 20, () => defer(() => account.feedLater()).pipe(concatAll(), saveEach)],
     ['after toArray()', 20, () => account.feed().pipe(toArray(), concatAll(), saveEach)],
     ['after last()', 11, () => account.feed().pipe(last(), saveEach)],
     ['after the only value', 2, () => account.feed(1).pipe(saveEach)],

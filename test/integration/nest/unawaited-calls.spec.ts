@@ -1,39 +1,47 @@
+// The ways to await are in test/unit/core/ways-to-await.spec.ts. These tests add the decorators.
+
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { setImmediate } from 'node:timers/promises';
 import { Controller, Get, Injectable } from '@nestjs/common';
+import { EventEmitter2, EventEmitterModule, OnEvent } from '@nestjs/event-emitter';
 import PQueue from 'p-queue';
-import { defer, lastValueFrom, type Observable } from 'rxjs';
+import { defer, isObservable, lastValueFrom, type Observable } from 'rxjs';
 import request from 'supertest';
-import { detached, Locked, LockService, UseLock } from 'nestjs-locked';
-import { captureWarnings } from '../../support/capture-warnings.js';
+import { afterCommit, Locked, LockService, UseLock } from 'nestjs-locked';
+import { bindLocks } from 'nestjs-locked/testing';
 import { serve, until } from '../../support/nest/application.js';
+import { runNode } from '../../support/processes/run-node.js';
 
 @Injectable()
 class Account {
-  finished = 0;
+  balance = 0;
 
+  /** Adds 1, and runs `body` between its read and its write. */
   @Locked('account')
-  async hold(body: () => unknown): Promise<unknown> {
-    return await body();
+  async hold(body: () => unknown): Promise<void> {
+    const before = this.balance;
+    await body();
+    for (let turn = 0; turn < 5; turn++) await setImmediate();
+    this.balance = before + 1;
   }
 
   @Locked('account')
-  async slow(): Promise<void> {
-    for (let turn = 0; turn < 3; turn++) await setImmediate();
-    this.finished++;
+  async add(): Promise<void> {
+    const before = this.balance;
+    await setImmediate();
+    this.balance = before + 1;
   }
 
-  /** Ends before the next turn of the event loop. */
   @Locked('account')
-  quick(): Promise<void> {
-    this.finished++;
-    return Promise.resolve();
+  async run(body: () => unknown): Promise<void> {
+    await body();
   }
 
-  @Locked('account', { reentrant: true })
-  async optedIn(): Promise<void> {
-    await this.slow();
+  @Locked('account')
+  // oxlint-disable-next-line typescript/no-explicit-any -- the type is unknown at run time
+  undeclared(body: () => unknown): any {
+    return this.run(body);
   }
 
   @Locked('other')
@@ -41,15 +49,36 @@ class Account {
     await body();
   }
 
+  @OnEvent('deposit')
+  @Locked('account')
+  async onDeposit(): Promise<void> {
+    await this.add();
+  }
+
+  @Locked('account', { wait: 0 })
+  observeAtOnce(): Observable<void> {
+    return defer(() => this.add());
+  }
+
   @Locked('account')
   observe(): Observable<void> {
-    return defer(() => this.slow());
+    return defer(() => this.add());
+  }
+
+  @Locked('other')
+  observeOther(): Observable<void> {
+    return defer(() => this.add());
+  }
+
+  @Locked('other')
+  tick(): Observable<void> {
+    return defer(() => setImmediate());
   }
 
   @Locked('account')
   stream(): Promise<Readable> {
     const stream = new Readable({ read: () => undefined });
-    void this.slow().then(() => stream.push(null));
+    void this.add().then(() => stream.push(null));
     return Promise.resolve(stream);
   }
 }
@@ -61,121 +90,118 @@ class Accounts {
   @Get()
   @UseLock(() => 'account')
   async get(): Promise<void> {
-    await this.account.slow();
+    await this.account.add();
   }
 }
 
-describe('the warning about a reentrant call that its holder does not wait for', () => {
-  const warnings = captureWarnings();
+describe('a nested call of a @Locked method', () => {
   let app: Awaited<ReturnType<typeof serve>>;
   let account: Account;
 
   beforeEach(async () => {
-    app = await serve({ providers: [Account], controllers: [Accounts] });
+    app = await serve({ imports: [EventEmitterModule.forRoot()], providers: [Account], controllers: [Accounts] });
     account = app.get(Account);
   });
 
   afterEach(() => app.close());
 
-  const expectWarning = (method: string): void => {
-    const pattern = new RegExp(`^NESTJS_LOCKED_REENTRANCY .*joined by ${method}.*detached\\(\\).*\`reentrant: false\``);
-    expect(warnings).toEqual([expect.stringMatching(pattern)]);
-  };
+  it.each<[string, () => unknown]>([
+    ['void', () => void account.add()],
+    ['a timer', () => new Promise<void>((resolve) => setTimeout(() => resolve(void account.add())))],
+    ['a call on another key', () => void account.holdOther(() => account.add())],
+    ['the subscriber of an Observable on another key', () => account.tick().subscribe(() => void account.add())],
+    ['a subscription', () => account.observe().subscribe()],
+  ])('loses no update if it comes from %s', async (_, start) => {
+    await account.hold(start);
+    await account.run(() => undefined);
+    expect(account.balance).toBe(2);
+  });
 
-  it("warns if another request's task on a shared p-queue joins the lease", async () => {
+  it("loses no update if it is another request's task on a shared p-queue", async () => {
     const queue = new PQueue({ concurrency: 1 });
-    const holder = account.hold(async () => {
-      await queue.add(() => until(() => queue.size > 0));
-      await until(() => account.finished === 1);
-    });
+    const holder = account.hold(() => queue.add(() => until(() => queue.size > 0)));
     await until(() => queue.pending > 0);
-    await Promise.all([holder, queue.add(() => account.slow())]);
-    expectWarning('Account.slow');
-  });
-
-  it('checks no call on Bun, whose stack traces make an awaited call look unawaited', async () => {
-    Object.defineProperty(process.versions, 'bun', { value: '1.5.0', configurable: true });
-    try {
-      await account.hold(() => void account.slow());
-      await until(() => account.finished === 1);
-    } finally {
-      Reflect.deleteProperty(process.versions, 'bun');
-    }
-    expect(warnings).toEqual([]);
-  });
-
-  describe.each(['slow', 'quick'] as const)('with a %s call', (method) => {
-    type Start = (call: () => Promise<void>) => unknown;
-
-    it.each<[string, Start]>([
-      ['void', (call) => void call()],
-      ['setTimeout', (call) => void setTimeout(() => void call())],
-      ['void, through a call on another key', (call) => void account.holdOther(call)],
-    ])('warns once after %s', async (_, start) => {
-      for (const round of [1, 2]) {
-        await account.hold(async () => {
-          start(() => account[method]());
-          await until(() => account.finished === round);
-        });
-      }
-      expectWarning(`Account.${method}`);
-    });
-
-    it.each<[string, Start]>([
-      ['await', async (call) => await call()],
-      ['return', (call) => call()],
-      ['then', (call) => setImmediate().then(call)],
-      ['finally', (call) => call().finally(() => undefined)],
-      ['Promise.all', (call) => Promise.all([call(), call()])],
-      ['Promise.allSettled', (call) => Promise.allSettled([call(), call()])],
-      ['Promise.race', (call) => Promise.race([call(), new Promise(() => undefined)])],
-      ['a call on another key', (call) => account.holdOther(call)],
-      ['three reentrant calls', (call) => account.hold(() => account.hold(() => setImmediate().then(call)))],
-      ['detached()', (call) => void detached(call)],
-    ])('does not warn after %s', async (_, start) => {
-      await account.hold(() => start(() => account[method]()));
-      await until(() => account.finished > 0);
-      expect(warnings).toEqual([]);
-    });
+    await Promise.all([holder, queue.add(() => account.add())]);
+    expect(account.balance).toBe(2);
   });
 
   it.each<[string, () => PromiseLike<unknown>]>([
+    ['after await', () => account.run(() => account.add())],
+    ['through a call on another key', () => account.run(() => account.holdOther(() => account.add()))],
+    ['under emitAsync()', () => account.run(() => app.get(EventEmitter2).emitAsync('deposit'))],
+    ['without a declared return type', () => account.run(() => account.undeclared(() => account.add()) as unknown)],
     ['under @UseLock', () => request(app.getHttpServer()).get('/').expect(200)],
-    ['under a holder that returns an Observable', () => lastValueFrom(account.observe())],
+    ['in the source of an Observable', () => lastValueFrom(account.observe())],
+    ['in the source of an Observable on another key', () => account.run(() => lastValueFrom(account.observeOther()))],
     ['under a holder that returns a stream', async () => await text(await account.stream())],
-    ['for a call that returns an Observable', () => account.hold(() => lastValueFrom(account.observe()))],
-    ['under once()', () => app.get(LockService).once('account', () => account.slow())],
-    ['with `reentrant: true`', () => account.hold(() => void account.optedIn())],
-  ])('does not warn %s', async (_, run) => {
+    ['under once()', () => app.get(LockService).once('account', () => account.add())],
+  ])('joins the lease %s', async (_, run) => {
     await run();
-    await until(() => account.finished === 1);
-    expect(warnings).toEqual([]);
+    expect(account.balance).toBe(1);
   });
 
-  it('warns once for each callback of using(), and not for readers', async () => {
+  it('needs `reentrant: true` if the holder subscribes to it, which hides whether it waits', async () => {
+    await expect(account.run(() => lastValueFrom(account.observeAtOnce()))).rejects.toThrow('`reentrant: true`');
+  });
+
+  it('needs the proof under an async handler of a microservice that declares no return type', async () => {
+    class Handler {
+      @Locked('account')
+      // oxlint-disable-next-line typescript/no-explicit-any -- the type is unknown at run time
+      handle(body: () => Promise<void>): any {
+        return body();
+      }
+    }
+    const events: string[] = [];
     const locks = app.get(LockService);
-    const nest = (mode: 'shared' | 'exclusive', callback: () => Promise<unknown>) =>
-      locks.using('account', { mode }, () => void locks.using('account', { mode }, callback));
-    await nest('shared', () => setImmediate('reader'));
-    for (let i = 0; i < 2; i++) await nest('exclusive', () => setImmediate('first'));
-    await nest('exclusive', () => setImmediate('second'));
-    await account.slow();
-    expect(warnings).toHaveLength(2);
-  });
-
-  it('passes on the error of a checked call, and restores the stack trace settings', async () => {
-    const { stackTraceLimit } = Error;
-    const failure = new Error('failed');
-    await expect(account.hold(() => account.hold(() => Promise.reject(failure)))).rejects.toBe(failure);
-    expect([typeof new Error().stack, Error.stackTraceLimit, warnings]).toEqual(['string', stackTraceLimit, []]);
-  });
-
-  it('checks only the first calls of a method', async () => {
-    await account.hold(async () => {
-      for (let i = 0; i < 100; i++) await account.quick();
-      void account.quick();
-      await until(() => account.finished === 101);
+    const result: unknown = bindLocks(new Handler(), locks).handle(async () => {
+      void locks.using('account', () => events.push('unawaited'));
+      await locks.using('account', () => events.push('awaited'));
+      await setImmediate();
+      events.push('holder');
     });
-    expect(warnings).toEqual([]);
+    // As NestJS does.
+    expect(isObservable(result)).toBe(true);
+    await lastValueFrom((await result) as Observable<unknown>);
+    await until(() => events.length === 3);
+    expect(events).toEqual(['awaited', 'holder', 'unawaited']);
+  });
+});
+
+it('joins an outer lease from a transaction and from afterCommit()', async () => {
+  class Orders {
+    @Locked('order', { transaction: true })
+    async pay(call: () => Promise<void>): Promise<void> {
+      await call();
+      afterCommit(call);
+    }
+
+    @Locked('account')
+    async run(body: () => unknown): Promise<void> {
+      await body();
+    }
+  }
+  const orders = bindLocks(new Orders());
+  let calls = 0;
+  await orders.run(() => orders.pay(() => orders.run(() => calls++)));
+  expect(calls).toBe(2);
+});
+
+describe('in a process of its own', () => {
+  const run = (scenario: string) => runNode(['test/integration/nest/unawaited-calls.child.mjs', scenario]);
+
+  it.each(['void', 'timer'])('the unhandled error of a call (%s) is a warning', async (scenario) => {
+    const output = expect.stringMatching(/Nobody has handled the error .*`reentrant: true`[^]*The process lives/);
+    expect(await run(scenario)).toEqual({ code: 0, output });
+  });
+
+  it('any other unhandled error still ends the process', async () => {
+    const { code, output } = await run('other error');
+    expect([code, output]).toEqual([1, expect.stringContaining('Error: another failure')]);
+    expect(output).not.toContain('The process lives');
+  });
+
+  it('an awaited call does not join on an imitation of Bun', async () => {
+    expect(await run('bun')).toEqual({ code: 1, output: expect.stringMatching(/LockUsageError.*Bun/) });
   });
 });

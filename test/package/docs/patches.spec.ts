@@ -43,7 +43,7 @@ const OWN_OBJECTS: readonly string[] = [
   'warn *',
 ];
 /** The functions that are assigned to other objects without `intercept.ts`. */
-const WITHOUT_HELPER: readonly string[] = ['forward-ref metatype', 'unawaited-join prepareStackTrace'];
+const WITHOUT_HELPER: readonly string[] = ['forward-ref metatype', 'async-trace prepareStackTrace'];
 /** The calls in wrappers that need no further arguments. */
 const OWN_CALLS: readonly string[] = [
   // The stream is created from all arguments.

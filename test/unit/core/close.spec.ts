@@ -133,7 +133,7 @@ describe('shutdown', () => {
     void fixture.locker
       .using('k', async () => {
         joined.push(watch(fixture.locker.using('k', { reentrant: true }, () => forever.opened)));
-        joined.push(watch(fixture.locker.using('k', () => 'second')));
+        joined.push(watch(fixture.locker.using('k', { reentrant: true }, () => 'second')));
         await forever.opened;
       })
       .catch(() => undefined);

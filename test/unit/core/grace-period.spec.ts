@@ -42,7 +42,7 @@ describe('the grace period after `wait`', () => {
     });
   });
 
-  it('admits an event handler, which would otherwise have joined its publisher', async () => {
+  it('does not admit an event handler either, whose publisher releases the key late', async () => {
     const { locker, clock } = new Fixture();
     const open = gate();
     let handler: ReturnType<typeof watch> | undefined;
@@ -54,7 +54,7 @@ describe('the grace period after `wait`', () => {
     open.open();
     await publisher;
     await clock.advance(1);
-    expect(handler).toEqual({ state: 'done', value: 'ran' });
+    expect(handler).toMatchObject({ state: 'failed', error: { code: 'LOCK_TIMEOUT' } });
   });
 
   it('admits a call whose grant was in flight', async () => {

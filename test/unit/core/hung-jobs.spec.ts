@@ -95,7 +95,7 @@ describe('a run that hangs', () => {
 
   it('is left behind if only a nested call hangs, which it has not awaited', async () => {
     const locker = startProcess();
-    const work = inFirstRun(() => void locker.using('job', never));
+    const work = inFirstRun(() => void locker.using('job', { reentrant: true }, never));
     await tick(4, [locker], MAX_HOLD, work);
 
     expect(started).toEqual([1, 3, 4]);

@@ -1,8 +1,5 @@
 import { type CallOptions, detached, type Locker, LockUsageError } from '../../../lib/core/index.js';
-import { allowWarnings } from '../../support/allow-warnings.js';
 import { failure, NO_LEAKS, Fixture, watch } from '../../support/core/fixture.js';
-
-allowWarnings(/^NESTJS_LOCKED_REENTRANCY .* does not seem to wait/);
 
 /** Acquires the keys in nested `using()` calls, in the given order. */
 async function nest(locker: Locker, keys: readonly string[], options: CallOptions = {}): Promise<void> {
@@ -181,7 +178,7 @@ describe('LockTimeoutError', () => {
       return await failure(locker.acquire('b', { wait: '1s' }));
     });
     const reentrant = locker.using('k', async () => {
-      void locker.using('k', () => fixture.clock.advance(3_000));
+      void locker.using('k', { reentrant: true }, () => fixture.clock.advance(3_000));
       return await failure(locker.using(['k'], { wait: '1s' }, () => 'never'));
     });
     await fixture.clock.advance(1_100);

@@ -1,14 +1,13 @@
 import { type Lease } from '../../../lib/core/index.js';
-import { captureWarnings } from '../../support/capture-warnings.js';
 import { failure, gate, LEASE, NO_LEAKS, Fixture, watch } from '../../support/core/fixture.js';
 
 describe('concurrent reentrant calls on one lease', () => {
-  // These tests start reentrant calls without awaiting them.
-  captureWarnings();
   let fixture: Fixture;
-  beforeEach(() => (fixture = new Fixture()));
+  // Most of these tests start reentrant calls without awaiting them.
+  beforeEach(() => (fixture = new Fixture({ reentrant: true })));
 
   test('run one at a time, in arrival order', async () => {
+    fixture = new Fixture();
     const log: string[] = [];
     const createStep = (name: string) => async (): Promise<void> => {
       log.push(`${name}+`);

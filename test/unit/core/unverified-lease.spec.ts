@@ -1,9 +1,6 @@
 import { once } from 'node:events';
-import { allowWarnings } from '../../support/allow-warnings.js';
 import { delayReply } from '../../support/core/faulty-backend.js';
 import { gate, LEASE, Fixture, watch } from '../../support/core/fixture.js';
-
-allowWarnings(/^NESTJS_LOCKED_REENTRANCY .* does not seem to wait/);
 
 const LOST = { code: 'LOCK_LOST' };
 
@@ -39,7 +36,7 @@ describe('a lease that has expired without its timers having fired', () => {
       let inner: ReturnType<typeof watch> | undefined;
       const outer = watch(
         locker.using('k', async () => {
-          inner = watch(locker.using('k', () => innerWork.opened));
+          inner = watch(locker.using('k', { reentrant: true }, () => innerWork.opened));
           await fixture.settle();
           if (call === 'outer') await sleepPastDeadline();
         }),

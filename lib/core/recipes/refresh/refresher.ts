@@ -15,6 +15,7 @@
  * - A caller's signal cancels only that caller's wait, never the shared load.
  */
 
+import { type Reveal, revealAwaits } from '../../async-context/async-trace.js';
 import type { LockerContext } from '../../lease/context.js';
 import { detached } from '../../lease/lease-scope.js';
 import { driftMs, marginMs } from '../../contract/deadline.js';
@@ -150,7 +151,7 @@ export class Refresher {
       `The cache key ${quote(key)} ends with \`${METADATA_SUFFIX}\`, which refresh() reserves for timestamps, so every call loads its value without the cache. Validate the value at the end of the key, or put fixed text after it.`,
       METADATA_SUFFIX,
     );
-    return await this.context.client.background.track(Promise.resolve(work()));
+    return await revealAwaits((reveal) => this.context.client.background.track(reveal(Promise.resolve(work()))));
   }
 
   #getCacheState(cache: RefreshCache): CacheState {
@@ -185,7 +186,12 @@ export class Refresher {
   }
 
   /** Starts a load, which replaces any interrupted load of the same value. */
-  #startLoad({ running, key, lockKey, settings, cacheLoad, load }: LoadRequest): Promise<LoadResult> {
+  #startLoad(loadRequest: LoadRequest): Promise<LoadResult> {
+    // The loader may need a lock that this caller holds, and other callers that share the result would hide its `await`.
+    return revealAwaits((reveal) => this.#runLoad(loadRequest, reveal));
+  }
+
+  #runLoad({ running, key, lockKey, settings, cacheLoad, load }: LoadRequest, reveal: Reveal): Promise<LoadResult> {
     running.get(key)?.cacheLoad.markReplaced();
     const { leaseMs } = settings;
     // No lease survives a longer pause.
@@ -195,7 +201,7 @@ export class Refresher {
     const runningLoad = { cacheLoad, pauses } as RunningLoad;
     let result: LoadResult | undefined;
     runningLoad.result = enclosingLoads
-      .run([...enclosing, marker], async () => (result = await load()))
+      .run([...enclosing, marker], async () => (result = await reveal(load())))
       .finally(() => {
         marker.isRunning = false;
         marker.sources.clear();

@@ -1,4 +1,5 @@
 import type { ClientSession, Db, TransactionOptions } from 'mongodb';
+import { revealAwaits } from '../../../core/async-context/async-trace.js';
 import { isLockError, LockBackendError } from '../../../core/contract/errors.js';
 import { assertKnownOptions } from '../../../core/contract/option-checks.js';
 import type { Lease } from '../../../core/lease/lease.js';
@@ -102,7 +103,8 @@ export async function fencedTransaction<T>(
   };
 
   try {
-    return await runTransaction(database, db, runAttempt);
+    // The driver may wait for its callback in a way that would keep locked calls in it from joining the lease.
+    return await revealAwaits((reveal) => runTransaction(database, db, (session) => reveal(runAttempt(session))));
   } finally {
     await attempt.unit?.settle(hasSessionCommitted(attempt.session));
   }

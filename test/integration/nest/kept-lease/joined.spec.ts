@@ -36,7 +36,7 @@ describe.each(KEY_SETS)('with %s', (_title, keys) => {
   });
 
   it('warns about a late subscriber inside the holder, because other nested calls can come between', async () => {
-    const { pay, name } = shop.define(compareLeases);
+    const { pay, name } = shop.define(compareLeases, { reentrant: true });
     const isSameLease = await shop.locks.using([keys].flat(), async () => {
       const observable = await pay();
       await shop.locks.using(KEY, { wait: 0 }, () => undefined);

@@ -58,13 +58,13 @@ describe('an @OnEvent listener with a wait of 1 s', () => {
     return account;
   }
 
-  it.each([500, 1_500])('runs after an Observable of %i ms, so that no update is lost', async (durationMs) => {
-    expect(await withdraw(durationMs)).toEqual({ balance: 69, feeError: undefined });
+  it('runs after the Observable, so that no update is lost', async () => {
+    expect(await withdraw(500)).toEqual({ balance: 69, feeError: undefined });
     expect(warnings).toEqual([]);
   });
 
-  it('fails instead of joining an Observable that lasts longer than twice its wait, and names that holder', async () => {
-    expect(await withdraw(3_000)).toMatchObject({ balance: 70, feeError: HELD_BY_OBSERVABLE });
+  it('fails instead of joining an Observable that lasts longer than its wait, and names that holder', async () => {
+    expect(await withdraw(1_500)).toMatchObject({ balance: 70, feeError: HELD_BY_OBSERVABLE });
     expect(warnings).toEqual([]);
   });
 });
@@ -105,7 +105,8 @@ describe('the timeout of a call that the method has started', () => {
   });
 
   it('names the Observable of a method that has joined a lease', async () => {
-    const outcome = await shop.locks.using(KEY, () => startBesideObservable(() => shop.sleep(100).then(() => lock())));
+    const task = () => shop.sleep(100).then(() => lock(KEY, { reentrant: true }));
+    const outcome = await shop.locks.using(KEY, () => startBesideObservable(task));
     expect(outcome).toMatchObject(HELD_BY_OBSERVABLE);
   });
 

@@ -2,7 +2,6 @@
 
 import { concat, defer, lastValueFrom, of, toArray } from 'rxjs';
 import { captureWarnings } from '../../../support/capture-warnings.js';
-import { Gate } from '../../../support/gate.js';
 import { CALLS, compareLeases, KEY, KEY_SETS, type Method, readTokens, Shop, waitForEndOfIteration } from './shop.js';
 
 const warnings = captureWarnings();
@@ -69,16 +68,15 @@ describe.each(KEY_SETS)('with %s', (_title, keys) => {
     });
   });
 
-  it('a nested call that an async method does not await is still warned about', async () => {
-    const gate = new Gate();
+  it('runs a nested call that an async method does not await after the Observable', async () => {
+    const increment = shop.createCounter();
+    let nested: Promise<number> | undefined;
     const { pay } = shop.define(() => {
-      void shop.locks.using(KEY, () => gate.pass());
-      return of('paid');
+      nested = shop.locks.using(KEY, increment);
+      return defer(increment);
     });
-    const result = lastValueFrom(await pay());
-    await gate.entered;
-    gate.open();
-    expect(await result).toBe('paid');
-    expect(warnings).toEqual([expect.stringContaining('its holder does not seem to wait for that call')]);
+    const first = lastValueFrom(await pay());
+    await shop.clock.advance(600);
+    expect([await first, await nested]).toEqual([1, 2]);
   });
 });

@@ -12,7 +12,7 @@ import {
 } from './batch.rules.js';
 import type { COMMIT_RULES } from './commit.rules.js';
 import type { FENCE_RULES } from './fence.rules.js';
-import { type CALL_RULES, callReentrantly, defineService, callWithoutUse, METHOD_RULES } from './method.rules.js';
+import { type CALL_RULES, defineService, callWithoutUse, METHOD_RULES } from './method.rules.js';
 import { type MYSQL_RULES, writeAroundTruncate } from './mysql.rules.js';
 import { PART_RULES, watchRead } from './part.rules.js';
 import { type Context, decline, DECLINED, ignoreErrors, type SqlContext, UNCHANGED, type Work } from './rule.js';
@@ -257,16 +257,6 @@ export const EXCEPTIONS: readonly Exception[] = [
       gate.open();
       await expect(late).rejects.toMatchObject(refusalOf('fencing-write-after-rollback'));
       expect(await database.balances()).toEqual(UNCHANGED);
-    },
-  },
-  // Knex ends a transaction through callbacks, so no stack trace shows whether a call was awaited.
-  {
-    rules: ['warns about a reentrant call only if it is not awaited'],
-    clients: /^Knex/,
-    instead: 'does not warn',
-    async check(context) {
-      await callReentrantly(context);
-      expect(context.takeWarnings()).toEqual([]);
     },
   },
 ];

@@ -17,8 +17,7 @@ export function defineService() {
       return await work();
     }
 
-    /** Does not warn if its caller does not wait for it. */
-    @Locked('<0>', { transaction: true, reentrant: true })
+    @Locked('<0>', { transaction: true })
     async inner(_key: string, work: () => unknown): Promise<unknown> {
       return await work();
     }
@@ -33,19 +32,6 @@ export async function callWithoutUse({ client, start }: Context): Promise<void> 
     await service.outer(() => undefined);
     await service.inner('a', () => call === 10 && client.read(1));
   }
-}
-
-/** Makes two reentrant calls in a fenced transaction, and awaits only the first. */
-export async function callReentrantly({ client }: Context): Promise<void> {
-  const locker = createLocker();
-  const call = (method: string) => locker.using('account:1', { method }, () => setImmediate());
-  await locker.using('account:1', (lease) =>
-    client.transact(lease, async () => {
-      await call('Bank.awaited');
-      void call('Bank.unawaited');
-    }),
-  );
-  await locker.close();
 }
 
 /** Methods with `transaction: true`, and the calls inside them. */
@@ -86,8 +72,19 @@ export const METHOD_RULES = {
 
 /** Calls without a transaction of their own inside a fenced one. */
 export const CALL_RULES = {
-  'warns about a reentrant call only if it is not awaited': async (context) => {
-    await callReentrantly(context);
-    expect(context.takeWarnings()).toEqual([expect.stringContaining('Bank.unawaited')]);
+  'lets a nested call join the lease only if it is awaited': async ({ client }) => {
+    const locker = createLocker();
+    const readToken = () => locker.using('account:1', ({ token }) => token);
+    let unawaited: Promise<bigint> | undefined;
+    const token = await locker.using('account:1', (lease) =>
+      client.transact(lease, async () => {
+        unawaited = readToken();
+        await setImmediate();
+        expect(await readToken()).toBe(lease.token);
+        return lease.token;
+      }),
+    );
+    expect(await unawaited).toBeGreaterThan(token);
+    await locker.close();
   },
 } satisfies Rules;

@@ -1,13 +1,10 @@
 import { once } from 'node:events';
 import { every, LockBackendError, Locker, LockOptionsError, LockUsageError } from '../../../../lib/core/index.js';
 import { getProbe } from '../../../../lib/core/locker-probe.js';
-import { allowWarnings } from '../../../support/allow-warnings.js';
 import { appliedButFails, delayRequest, fails } from '../../../support/core/faulty-backend.js';
 import { watch } from '../../../support/core/fixture.js';
 import { SessionBackend } from '../support/session-backend.js';
 import { Fleet, type Process, VISIBLE_MS } from './fleet.js';
-
-allowWarnings(/^NESTJS_LOCKED_REENTRANCY .* does not seem to wait/);
 
 describe('revoke()', () => {
   let fleet: Fleet;
@@ -180,7 +177,7 @@ describe('revoke()', () => {
     let inner: ReturnType<Process['hold']> | undefined;
     watch(
       holder.locks.using('a', async ({ signal }) => {
-        inner = holder.hold('a');
+        inner = holder.hold('a', { reentrant: true });
         await once(signal, 'abort');
       }),
     );

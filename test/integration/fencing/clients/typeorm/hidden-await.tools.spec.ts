@@ -7,11 +7,9 @@ const bank = useBank('postgres');
 const runChild = (call: string, innerOptions = {}) => runNode([CHILD, bank.url, call, JSON.stringify(innerOptions)]);
 
 describe('a nested call behind @Transactional() of typeorm-transactional', () => {
-  it('gets a warning that first advises `reentrant: true`, and names the decorator', async () => {
-    const output = expect.stringMatching(
-      /Orders\.reserve.*same time\. If the holder does wait, set `reentrant: true` on the nested call.*@Transactional\(\).*Otherwise.*detached\(\)/,
-    );
-    expect(await runChild('awaited')).toEqual({ code: 0, output });
+  it('fails with an error that first advises `reentrant: true`, and names the decorator', async () => {
+    const output = expect.stringMatching(/Orders\.reserve.*set `reentrant: true` on it.*@Transactional\(\).*Otherwise/);
+    expect(await runChild('awaited', { wait: 100 })).toEqual({ code: 1, output });
   });
 
   it('joins the lease without a warning if it is awaited and has `reentrant: true`', async () => {
@@ -20,6 +18,7 @@ describe('a nested call behind @Transactional() of typeorm-transactional', () =>
 
   it.each([
     ['detached', {}],
+    ['not awaited', {}],
     ['not awaited', { reentrant: false }],
   ])('runs after the holder without a warning if it is %s and has the options %j', async (call, options) => {
     expect(await runChild(call, options)).toEqual({ code: 0, output: 'paid\nreserved\n' });

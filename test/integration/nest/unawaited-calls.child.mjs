@@ -1,0 +1,25 @@
+// Makes a nested call that cannot join its holder's lease, and whose wait ends first.
+import { setImmediate } from 'node:timers/promises';
+
+const [scenario] = process.argv.slice(2);
+if (scenario === 'bun') Object.defineProperty(process.versions, 'bun', { value: '1.5.0' });
+const { Locker } = await import('nestjs-locked/core');
+const { memory } = await import('nestjs-locked/memory');
+const locker = new Locker(memory());
+
+let hasEnded = false;
+const call = () => locker.using('k', { wait: 0 }, () => 'ran').finally(() => (hasEnded = true));
+
+await locker.using('k', async () => {
+  if (scenario === 'bun') await call();
+  else if (scenario === 'timer') setTimeout(async () => await call());
+  else void call();
+
+  while (!hasEnded) await setImmediate();
+});
+await setImmediate();
+
+if (scenario === 'other error') void Promise.reject(new Error('another failure'));
+await setImmediate();
+console.log('The process lives.');
+await locker.close();
