@@ -88,6 +88,8 @@ export class LockService {
   readonly once: Locker['once'];
   /** {@inheritDoc Locker.refresh} */
   readonly refresh: Locker['refresh'];
+  /** {@inheritDoc Locker.invalidate} */
+  readonly invalidate: Locker['invalidate'];
   /** {@inheritDoc Locker.jobStatus} */
   readonly jobStatus: Locker['jobStatus'];
   /** {@inheritDoc Locker.list} */
@@ -164,6 +166,7 @@ export class LockService {
     this.leads = locker.leads.bind(locker);
     this.once = locker.once.bind(locker);
     this.refresh = locker.refresh.bind(locker);
+    this.invalidate = locker.invalidate.bind(locker);
     this.jobStatus = locker.jobStatus.bind(locker);
     this.list = locker.list.bind(locker);
     this.inspect = locker.inspect.bind(locker);

@@ -4,16 +4,17 @@ import { createCache } from 'cache-manager';
 import { createCache as createCache6 } from 'cache-manager-6';
 import { Cacheable, CacheableHooks, createKeyv as createMemory } from 'cacheable';
 import type { Keyv } from 'keyv';
-import type { RefreshCache } from '../../../lib/core/index.js';
+import type { DeletableCache } from '../../../lib/core/index.js';
+import { gate } from '../../support/core/fixture.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { CachesFixture } from './caches.fixture.js';
 
-type CacheCase = [name: string, create: (shared: Keyv) => RefreshCache | Promise<RefreshCache>];
+type CacheCase = [name: string, create: (shared: Keyv) => DeletableCache | Promise<DeletableCache>];
 
 const MINUTE = 60_000;
 const fixture = new CachesFixture();
 
-async function createNestCache(stores: NonNullable<CacheModuleOptions['stores']>): Promise<RefreshCache> {
+async function createNestCache(stores: NonNullable<CacheModuleOptions['stores']>): Promise<DeletableCache> {
   const module = await Test.createTestingModule({ imports: [CacheModule.register({ stores })] }).compile();
   return module.get(CACHE_MANAGER);
 }
@@ -103,6 +104,12 @@ describe.each([...SINGLE_LAYER, ...TWO_LAYERS])('%s', (_name, create) => {
       admin.call('ACL', 'SETUSER', 'cache', 'on', '>secret', '+@all', 'resetkeys', ...keyPatterns),
     );
 
+  const startProcess = async () => {
+    const [locks, cache] = [fixture.createLocker(), await create(fixture.createKeyv())];
+    const refresh = (load: () => unknown) => locks.refresh(cache, 'role', { fresh: '1m', stale: '1h' }, load);
+    return { locks, cache, refresh };
+  };
+
   // Keyv returns false if its store throws. By default, the Redis store only emits the error, and Keyv returns true.
   it.each([true, false])('notices that Redis rejected a value (throwOnErrors: %p)', async (throwOnErrors) => {
     await setPermissions('~*');
@@ -137,13 +144,55 @@ describe.each([...SINGLE_LAYER, ...TWO_LAYERS])('%s', (_name, create) => {
     expect([loads, fixture.backgroundErrors]).toEqual([1, []]);
   });
 
+  it('discards the running load of another process when the key is invalidated', async () => {
+    const [loader, writer] = [await startProcess(), await startProcess()];
+    const [started, resume] = [gate(), gate()];
+    const older = loader.refresh(() => (started.open(), resume.opened.then(() => 'admin')));
+    await started.opened;
+    await writer.locks.invalidate(writer.cache, 'role');
+    const later = Promise.all([loader, writer].map(({ refresh }) => refresh(() => 'guest')));
+    resume.open();
+    expect([await older, await later]).toEqual(['admin', ['guest', 'guest']]);
+    expect([await loader.refresh(() => 'not loaded'), fixture.warnings]).toEqual(['guest', []]);
+  });
+
+  it('ignores a value without the current generation, and does not copy it into memory', async () => {
+    const [writer, reader] = [await startProcess(), await startProcess()];
+    await writer.locks.invalidate(writer.cache, 'role');
+    // Imitates the late write of a load from before the invalidation.
+    const shared = fixture.createKeyv();
+    await shared.set('role', 'admin');
+    await shared.set('role#date', JSON.stringify({ at: new Date() }));
+    await expect(reader.refresh(() => Promise.reject(new Error('down')))).rejects.toThrow('down');
+    expect(await reader.refresh(() => 'guest')).toBe('guest');
+  });
+
+  it('does not cache a background reload whose value is deleted', async () => {
+    const { refresh, cache } = await startProcess();
+    await refresh(() => 'admin');
+    fixture.elapsedMs += MINUTE;
+    const [started, resume] = [gate(), gate()];
+    await refresh(() => (started.open(), resume.opened.then(() => 'admin')));
+    await started.opened;
+    await ('del' in cache ? cache.del('role') : cache.delete('role'));
+    resume.open();
+    await fixture.closeLockers();
+    expect(await (await startProcess()).refresh(() => 'guest')).toBe('guest');
+  });
+
+  it('throws if Redis rejects the writes of invalidate()', async () => {
+    await setPermissions('%R~*');
+    const url = `redis://cache:secret@${fixture.server.host}:${fixture.server.port}`;
+    const cache = await create(fixture.createKeyv(fixture.createStore(url)));
+    await expect(fixture.createLocker().invalidate(cache, 'role')).rejects.toMatchObject({ code: 'LOCK_BACKEND' });
+  });
+
   it('caches null, and loads again after the key is deleted', async () => {
     const cache = await create(fixture.createKeyv());
     const locks = fixture.createLocker();
     const refresh = (value: unknown) => locks.refresh(cache, 'user', { fresh: '1m' }, () => value);
     expect([await refresh(null), await refresh('not loaded')]).toEqual([null, null]);
-    const deletable = cache as { del?(key: string): Promise<unknown>; delete?(key: string): Promise<unknown> };
-    await (deletable.del?.('user') ?? deletable.delete?.('user'));
+    await ('del' in cache ? cache.del('user') : cache.delete('user'));
     expect(await refresh('created')).toBe('created');
   });
 });

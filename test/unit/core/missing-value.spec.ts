@@ -48,6 +48,7 @@ describe('the key of a record that was built from a missing value', () => {
   describe.each<[string, (locker: Locker, key: string) => Promise<unknown>]>([
     ['once', (locker, key) => locker.once(key, work)],
     ['refresh', (locker, key) => locker.refresh(cache, key, { fresh: '1s' }, work)],
+    ['invalidate', (locker, key) => locker.invalidate(cache, key)],
     ['claim', (locker, key) => locker.claim(key, claim)],
     ['job', (locker, key) => Promise.resolve().then(() => locker.job(key, every(1_000)))],
   ])('in %s', (name, call) => {

@@ -5,6 +5,7 @@
  */
 
 import { ContextSlot } from '../../async-context/context-slot.js';
+import type { CacheWatchdog } from './cache.watchdog.js';
 import type { RefreshCache } from './refresh.cache.js';
 
 /** A Keyv instance. Its `get` returns `undefined` for a miss. */
@@ -20,6 +21,19 @@ export function findStores(cache: unknown): KeyvStore[] {
   if ('primary' in cache && 'secondary' in cache) return [cache.primary, cache.secondary].flatMap(findStores);
   if ('stores' in cache && Array.isArray(cache.stores)) return cache.stores.flatMap(findStores);
   return ['get', 'set', 'on', 'hooks', 'stats'].every((name) => name in cache) ? [cache as KeyvStore] : [];
+}
+
+/** A cache, and what this process needs in order to call it. */
+export interface CacheAccess {
+  readonly cache: RefreshCache;
+  /** The Keyv stores of the cache, if it has any. All processes share the last one. */
+  readonly stores: readonly KeyvStore[];
+  readonly watchdog: CacheWatchdog;
+}
+
+/** Returns the part of the cache that all processes share. */
+export function getSharedStore({ cache, stores }: CacheAccess): RefreshCache {
+  return stores.at(-1) ?? cache;
 }
 
 interface WriteErrors {

@@ -4,7 +4,6 @@ import { LockOptionsError, LockUsageError } from '../../contract/errors.js';
 import type { CallOptions, Settings } from '../../contract/options.js';
 import { prepare } from '../../contract/prepare.js';
 import { NO_HOLD_LIMITS } from '../recipe-options.js';
-import type { RefreshCache } from './refresh.cache.js';
 
 /** Options of `refresh()`. */
 export interface RefreshOptions extends Pick<CallOptions, 'lease' | 'namespace' | 'label' | 'signal'> {
@@ -50,9 +49,7 @@ export function prepareRefresh(options: RefreshOptions, defaults: Settings): Ref
 
 /** Validates the arguments at run time, for callers without type checking. */
 export function assertRefreshArguments(cache: unknown, load: unknown): void {
-  const candidate = Object(cache) as Partial<RefreshCache>;
-
-  if (typeof candidate.get !== 'function' || typeof candidate.set !== 'function') {
+  if (!hasMethods(cache, 'get', 'set')) {
     throw new LockOptionsError('cache', 'must have the methods get(key) and set(key, value, ttlMs).');
   }
 
@@ -61,4 +58,17 @@ export function assertRefreshArguments(cache: unknown, load: unknown): void {
       'refresh(cache, key, options, load) needs a function that loads the value as its last argument.',
     );
   }
+}
+
+/** Validates the cache of `invalidate()` at run time, for callers without type checking. */
+export function assertDeletableCache(cache: unknown): void {
+  if (hasMethods(cache, 'get', 'set', 'del') || hasMethods(cache, 'get', 'set', 'delete')) return;
+  throw new LockOptionsError(
+    'cache',
+    'must have the methods get(key), set(key, value, ttlMs), and del(key) or delete(key).',
+  );
+}
+
+function hasMethods(cache: unknown, ...names: string[]): boolean {
+  return names.every((name) => typeof (Object(cache) as Record<string, unknown>)[name] === 'function');
 }

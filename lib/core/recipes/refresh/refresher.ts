@@ -12,6 +12,7 @@
  * - A process that is frozen between requests (AWS Lambda) cannot finish a load in the background. If the process
  *   paused during a load, the next caller therefore starts a new load and waits for it, even if it has a stale value.
  * - The outcome of a load that may have seen uncommitted writes is neither cached nor shared.
+ * - A load is not cached if the value is deleted or invalidated while it runs. See `cache.invalidation.ts`.
  * - A caller's signal cancels only that caller's wait, never the shared load.
  */
 
@@ -26,8 +27,10 @@ import type { Settings } from '../../contract/options.js';
 import { quote } from '../../util/record-text.js';
 import { warnOnce } from '../../warnings/warn.js';
 import { warnIfClearDeletesLocks } from './cache-clear.check.js';
-import { type CacheAccess, CacheEntry, isUsable, METADATA_SUFFIX } from './cache.entry.js';
-import { findStores } from './cache.stores.js';
+import { CacheEntry, type CacheSnapshot, isUsable } from './cache.entry.js';
+import { invalidate } from './cache.invalidation.js';
+import { METADATA_SUFFIX } from './cache.metadata.js';
+import { type CacheAccess, findStores } from './cache.stores.js';
 import { CacheWatchdog } from './cache.watchdog.js';
 import { CacheLoad, type LoadResult } from './cache.load.js';
 import { enclosingLoads } from './enclosing-loads.js';
@@ -68,11 +71,12 @@ interface LoadRequest extends Pick<CacheState, 'running'> {
   readonly key: string;
   readonly lockKey: string;
   readonly settings: Settings;
+  readonly snapshot: CacheSnapshot;
   readonly cacheLoad: CacheLoad;
   readonly load: () => Promise<LoadResult>;
 }
 
-/** Implements `refresh()` for one Locker. */
+/** Implements `refresh()` and `invalidate()` for one Locker. */
 export class Refresher {
   readonly #caches = new WeakMap<RefreshCache, CacheState>();
   readonly #coolingDown = new Set<string>();
@@ -124,7 +128,7 @@ export class Refresher {
       return cacheLoad.run(() => this.#unsharedKeys.add(lockKey));
     };
 
-    const loadRequest = { running, key, lockKey, settings, cacheLoad, load };
+    const loadRequest = { running, key, lockKey, settings, snapshot, cacheLoad, load };
 
     if (isUsable(snapshot) && !isInterrupted) {
       if (!running.has(key) && !this.#coolingDown.has(lockKey)) void this.#reload(loadRequest);
@@ -142,6 +146,12 @@ export class Refresher {
       errorContext,
     );
     return value;
+  }
+
+  async invalidate(cache: RefreshCache, key: string): Promise<void> {
+    // Such a key is never cached, and deleting it would remove the metadata of another value.
+    if (toStoreKey('', key).endsWith(METADATA_SUFFIX)) return;
+    await this.context.client.background.track(invalidate(this.#getCacheState(cache), key));
   }
 
   /** For a key that would read or overwrite the metadata of another value. */
@@ -181,11 +191,12 @@ export class Refresher {
 
     // A load from before a pause may return data that is older than the value that has just expired.
     if (existing.pauses.hasPaused()) return await this.#startLoad(loadRequest);
+    if (!existing.cacheLoad.canServe(loadRequest.snapshot)) return await this.#startLoad(loadRequest);
     await Promise.allSettled([existing.result]);
     return await (existing.cacheLoad.isPrivate ? this.#joinOrStartLoad(loadRequest, errorContext) : existing.result);
   }
 
-  /** Starts a load, which replaces any interrupted load of the same value. */
+  /** Starts a load, which replaces any interrupted or invalidated load of the same value. */
   #startLoad(loadRequest: LoadRequest): Promise<LoadResult> {
     // The loader may need a lock that this caller holds, and other callers that share the result would hide its `await`.
     return revealAwaits((reveal) => this.#runLoad(loadRequest, reveal));
