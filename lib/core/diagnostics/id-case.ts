@@ -7,6 +7,8 @@ import type { StrictMode } from './strict-mode.js';
 
 const OBJECT_ID_LENGTH = 24;
 const UPPER_CASE_DIGIT = /[A-F]/;
+/** An upper-case digit with at least half of an ID before or after it. A quick test that rules out nearly all keys. */
+const POSSIBLE_ID = /[A-F](?:(?<=[\dA-Fa-f-]{12})|(?=[\dA-Fa-f-]{12}))/;
 /** Its digits are in upper case, and are no part of the ID beside it. */
 const ESCAPE_SEQUENCE = /%[\dA-F]{2}/g;
 /** An ObjectId must be a whole word, because it would otherwise match a part of every hash. */
@@ -36,8 +38,7 @@ export function warnAboutUpperCaseId(key: string): void {
 }
 
 function hasUpperCaseId(key: string): boolean {
-  // Every lock runs this function, and nearly all keys end it here.
-  if (key.length < OBJECT_ID_LENGTH || key.length > MAX_KEY_BYTES || !UPPER_CASE_DIGIT.test(key)) return false;
+  if (key.length < OBJECT_ID_LENGTH || key.length > MAX_KEY_BYTES || !POSSIBLE_ID.test(key)) return false;
   const ids = key.replace(ESCAPE_SEQUENCE, ':').match(HEXADECIMAL_ID);
   return ids?.some((id) => UPPER_CASE_DIGIT.test(id)) ?? false;
 }

@@ -100,6 +100,15 @@ describe('a UUID or an ObjectId with upper-case letters', () => {
     expect([await new Fixture().locker.using(key, work), warnings]).toEqual(['ran', []]);
   });
 
+  it.each([UUID, OBJECT_ID])('is refused wherever its only upper-case letter is: %s', async (id) => {
+    const { locker } = new Fixture();
+
+    for (const { index } of id.matchAll(/[^-]/g)) {
+      const key = `${id.slice(0, index)}A${id.slice(index + 1)}`;
+      await expect(locker.using(key, work)).rejects.toThrow(LockKeyError);
+    }
+  });
+
   it('is refused in a placeholder', async () => {
     await expectRefusal(bindLocks(new Bank()).rename(1, UPPER, 0), `account:1:${UPPER}`, 'id.toLowerCase()');
   });
