@@ -41,7 +41,7 @@ describe('a Locker without the option `strict`', () => {
       'nestjs-locked refuses the following: The server is unsafe. To accept the risk instead, ' +
         "pass `strict: { allow: ['redis-eviction'] }` to LockModule, new Locker() or provideFakeLocks().",
     );
-    expect(await lockOnce(createLocker({ strict: { allow: ['redis-eviction'] } }, backend))).toBe('locked');
+    expect(await lockOnce(createLocker({ strict: { allow: ['redis-eviction'] }, wait: '2s' }, backend))).toBe('locked');
   });
 
   it('creates as many promises for a lock as with `strict: false`', async () => {

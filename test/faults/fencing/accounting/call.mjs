@@ -4,8 +4,6 @@ import { afterCommit } from 'nestjs-locked';
 export class Call {
   /** @type {'running' | 'succeeded' | 'failed'} */
   outcome = 'running';
-  /** Set if the call has done something for which the manual suspends rule 1. */
-  isExcused = false;
   /** Called once the call has ended. */
   afterwards;
   #error;
@@ -95,7 +93,7 @@ export class Call {
     if (!this.#mistake && this.outcome !== 'succeeded') problems.push(`Rule 2: ${String(this)}.`);
     for (const { entry, isDone, isUndone, isOutside } of this.#writes) {
       const isExpected = this.outcome === 'succeeded' && isDone && !isUndone;
-      if (isOutside || this.isExcused || stored.has(entry) === isExpected) continue;
+      if (isOutside || stored.has(entry) === isExpected) continue;
       problems.push(`Rule 1: ${String(this)}, but its write ${entry} is ${isExpected ? 'missing' : 'stored'}.`);
     }
     const balance = this.#writes.reduce((sum, { entry, amount }) => sum + (stored.has(entry) ? amount : 0), 0);

@@ -45,9 +45,9 @@ async function readSeveralTimes(call, db) {
 
 async function endManually(call, tx) {
   const { controls } = call.ledger.db;
-  await attempt(call, () => call.pick(controls)(tx, call));
+  await attempt(call, () => call.pick(controls)(tx));
   await attempt(call, () => call.write(tx));
-  await attempt(call, () => call.pick(controls)(tx, call));
+  await attempt(call, () => call.pick(controls)(tx));
 }
 
 const MISTAKES = {

@@ -25,12 +25,7 @@ export async function openMongodb({ client, url, poolSize }) {
     current: () => (host ? host.tx : currentTransaction(connection)),
     isOutside: (session) => session === null,
     controls: ['startTransaction', 'commitTransaction', 'abortTransaction', 'endSession'].map(
-      (method) => async (session, call) => {
-        const ending = session?.[method]();
-        // The manual lists this case: the callback may commit early, with a warning.
-        if (ending && method === 'commitTransaction') call.isExcused = true;
-        await ending;
-      },
+      (method) => async (session) => await session?.[method](),
     ),
     insert: (session, _id) => Entry.create([{ _id }], { session }),
     read: (session) => Entry.findById('taken').session(session).exec(),

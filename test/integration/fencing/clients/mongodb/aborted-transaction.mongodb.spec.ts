@@ -272,8 +272,11 @@ describe.each(['the driver', 'Mongoose'])('a callback that ends its transaction,
 });
 
 describe('a session that ends during the callback', () => {
-  async function sellAnd(end: (session: ClientSession, client: MongoClient) => unknown): Promise<unknown> {
-    const lease = await fixture.createLocker().acquire('sku:lamp');
+  async function sellAnd(
+    end: (session: ClientSession, client: MongoClient) => unknown,
+    locker = fixture.createLocker(),
+  ): Promise<unknown> {
+    const lease = await locker.acquire('sku:lamp');
     const client = (await fixture.connectMongoose().asPromise()).getClient() as unknown as MongoClient;
     const db = client.db(fixture.db.databaseName);
     return await fencedTransaction(db, lease, async (session) => {
@@ -296,7 +299,10 @@ describe('a session that ends during the callback', () => {
 
   it('returns the result if an unawaited commit overtakes the abort', async () => {
     await failOnce('abortTransaction', { errorCode: BAD_VALUE, blockConnection: true, blockTimeMS: 300 });
-    const result = await sellAnd((session) => Promise.all([session.commitTransaction(), session.endSession()]));
+    const result = await sellAnd(
+      (session) => Promise.all([session.commitTransaction(), session.endSession()]),
+      fixture.createLocker({ strict: false }),
+    );
     expect([result, await fixture.remaining()]).toEqual(['returned', 9]);
   });
 
