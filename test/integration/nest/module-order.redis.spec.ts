@@ -45,7 +45,8 @@ it("releases a lease at shutdown if the module of the application's client has a
   class AppModule {}
 
   const app = await NestFactory.createApplicationContext(AppModule, { logger: false, abortOnError: false });
-  await app.get(LockService).acquire('order', { lease: '1m' });
+  const lease = await app.get(LockService).acquire('order', { lease: '1m' });
+  lease.signal.addEventListener('abort', () => void lease.release());
   await app.close();
 
   const other = new Locker(redis(keyspace.options));
