@@ -64,7 +64,14 @@ export const LOSSES = {
     },
   },
   'an unnoticed loss': { reason: undefined, isNoticedLate: true, inflict: expireOnServer },
-  'a shutdown': { reason: 'shutdown', inflict: ({ holder }) => holder.beginShutdown() },
+  'a shutdown': {
+    reason: 'shutdown',
+    async inflict(scene) {
+      await scene.holder.beginShutdown();
+      // A holder that has not stopped keeps its key until the lease has run out.
+      await expireOnServer(scene);
+    },
+  },
 } satisfies Record<string, Loss>;
 
 export type LossName = keyof typeof LOSSES;

@@ -63,6 +63,12 @@ class Listener {
     await handle(event);
   }
 
+  @OnEvent('limited')
+  @Locked('seats', { permits: ({ id }: Sold) => id })
+  async onLimited(event: Sold): Promise<void> {
+    await handle(event);
+  }
+
   @OnEvent('forwarded')
   async forward(event: Sold): Promise<unknown> {
     return await getResultOrCode(() => this.onSold(event));
@@ -191,6 +197,14 @@ describe('a handler of local events', () => {
     expect([handled, errors]).toEqual([[1], []]);
   });
 
+  it('does not run if its `permits` function gives an invalid limit', async () => {
+    await start();
+
+    await emitter().emitAsync('limited', new Sold(0));
+
+    expect([handled, errors]).toEqual([[], [expect.stringContaining('permits')]]);
+  });
+
   it('outlasts an outage of the backend', async () => {
     const backend = memory();
     await start({ backend, wait: 10 });
@@ -207,18 +221,21 @@ describe('a handler of local events', () => {
     expect([handled, errors]).toEqual([range(3), []]);
   });
 
-  it('waits for a publisher that holds its key and does not await it', async () => {
-    await start({ wait: 10 });
+  it.each(['emit', 'emitAsync'] as const)(
+    'waits for a publisher that holds its key, and does not await %s()',
+    async (emit) => {
+      await start({ wait: 10 });
 
-    await locks().using('stock', async () => {
-      emitter().emit('sold', new Sold(1));
-      await outlastWait();
-      handled.push('publisher ends');
-    });
+      await locks().using('stock', async () => {
+        void emitter()[emit]('sold', new Sold(1));
+        await outlastWait();
+        handled.push('publisher ends');
+      });
 
-    await until(() => handled.length + errors.length >= 2);
-    expect([handled, errors]).toEqual([['publisher ends', 1], []]);
-  });
+      await until(() => handled.length + errors.length >= 2);
+      expect([handled, errors]).toEqual([['publisher ends', 1], []]);
+    },
+  );
 
   it.each<[string, () => Promise<unknown>]>([
     ['under emitAsync()', () => emitter().emitAsync('sold', new Sold(2))],
