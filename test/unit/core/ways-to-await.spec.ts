@@ -64,7 +64,7 @@ const VISIBLE: Record<string, Way> = {
   'then(resolve) from a timer': (call) => new Promise((resolve) => setTimeout(() => void call().then(resolve))),
   'a thenable': (call) => ({ then: (resolve: () => void, reject: () => void) => call().then(resolve, reject) }),
   'for await': async (call) => {
-    for await (const value of generate(call)) value;
+    for await (const value of generate(call)) expect(value).toBeDefined();
   },
   'await after a query': async (call) => {
     const running = call();
