@@ -166,6 +166,16 @@ describe('a setup that no correct program has is refused, and leaves nothing ope
   });
 });
 
+it('refuses `memory:` in staging, unless the URL declares a single process', async () => {
+  jest.replaceProperty(process, 'env', { ...process.env, NODE_ENV: 'staging' });
+  const compile = (backend: string) =>
+    Test.createTestingModule({ imports: [LockModule.forRoot({ backend })] }).compile();
+
+  await expect(compile('memory:')).rejects.toThrow("'memory-deployed'");
+  const module = await compile('memory:?singleProcess=true');
+  await module.close();
+});
+
 it('opens no backend for an import whose options arrive after a refusal', async () => {
   const backend = createConnectedBackend();
   const ping = jest.spyOn(backend, 'ping');
