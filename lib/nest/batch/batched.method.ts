@@ -45,7 +45,7 @@ export function createBatchedMethod(locked: LockedMethod, method: Method): (self
     const locker = getBoundLocker(self, rule.backendName, name);
     const transactions = getBoundTransactionRunner(self, name);
     if (mustRunAlone(transactions)) return await callLocked(locked, method, self, args);
-    checkBatchSettings(name, rule, locker, transactions);
+    checkBatchSettings(name, rule, locker);
     transactions.assertSharedContext?.(dataSource, name);
 
     const key = locked.resolveKeys(self, args);

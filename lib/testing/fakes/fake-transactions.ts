@@ -9,8 +9,6 @@ import type { TransactionRunner } from '../../nest/service/lock.transactions.js'
  * with `insideTransaction()`.
  */
 export class FakeTransactionRunner implements TransactionRunner {
-  readonly isFake = true;
-
   async run(dataSource: string, held: LeaseOrSet, callback: () => Promise<unknown>): Promise<unknown> {
     if (fakeScopes.listOpen().some((scope) => scope.client === dataSource && encloses(scope, held))) {
       throw new LockUsageError(

@@ -40,7 +40,7 @@ async function lockOnce(options: LockModuleOptions): Promise<string> {
 /** The strict application comes last, when a backend object has already been examined. */
 async function expectOnlyStrictRefuses(id: string, options: LockModuleOptions): Promise<void> {
   for (const strict of [false, { allow: [id] }]) await (await start({ ...options, strict })).close();
-  await expect(start({ ...options, strict: true }).then((app) => app.close())).rejects.toMatchObject(refusalOf(id));
+  await expect(start(options).then((app) => app.close())).rejects.toMatchObject(refusalOf(id));
 }
 
 it.each([
@@ -65,7 +65,7 @@ describe('strict on Redis', () => {
   afterAll(() => Promise.all(servers.map((server) => server.stop())));
 
   it('accepts a default server', async () => {
-    expect([await lockOnce({ backend: servers[0].url, strict: true }), warnings]).toEqual(['locked', []]);
+    expect([await lockOnce({ backend: servers[0].url }), warnings]).toEqual(['locked', []]);
   });
 
   it('refuses eviction, also if onWarning receives the warning', async () => {
@@ -90,7 +90,7 @@ describe('strict on Redis', () => {
     const proxy = await TcpProxy.start(servers[2].url);
     proxy.add(latency({ latencyMs: 100 }));
     const backend = redisQuorum([servers[0], servers[1], proxy].map(({ url }) => ({ url })));
-    const starting = start({ backend, strict: true }).then((app) => app.close());
+    const starting = start({ backend }).then((app) => app.close());
     cleanups.push(() => proxy.close());
     await expect(starting).rejects.toMatchObject(refusalOf('redis-eviction'));
   });
@@ -118,7 +118,7 @@ describe.each([
   afterAll(() => server.stop());
 
   it('accepts a default server', async () => {
-    expect([await lockOnce({ backend: server.url, strict: true }), warnings]).toEqual(['locked', []]);
+    expect([await lockOnce({ backend: server.url }), warnings]).toEqual(['locked', []]);
   });
 
   it('refuses commits that are not durable', async () => {
@@ -134,7 +134,7 @@ describe.each([
     await administer(`${setDurability} 0`);
     const proxy = await TcpProxy.start(server.url);
     proxy.refuse();
-    const app = await boot({}, { backend: openBackend(proxy.url), strict: true });
+    const app = await boot({}, { backend: openBackend(proxy.url) });
     cleanups.push(() => app.close().then(() => proxy.close()));
 
     await proxy.heal();
@@ -149,7 +149,7 @@ describe.each([
     ])('agrees with doctor that innodb_flush_log_at_trx_commit = %d is %s', async (value, status) => {
       await administer(`${setDurability} ${String(value)}`);
       expect(await mysqlEngine.checkSettings!({ url: server.url, options: {} })).toMatchObject([{ status }]);
-      const locking = lockOnce({ backend: server.url, strict: true });
+      const locking = lockOnce({ backend: server.url });
       if (status === 'ok') expect([await locking, warnings]).toEqual(['locked', []]);
       else await expect(locking).rejects.toMatchObject(refusalOf(id));
     });
@@ -157,11 +157,11 @@ describe.each([
 
   it('refuses every lock of a Locker that has not pinged, and leaves the key free', async () => {
     await administer(`${setDurability} 0`);
-    const locker = new Locker(open({ url: server.url }), { strict: true, lease: '5m', operationTimeout: '20s' });
+    const locker = new Locker(open({ url: server.url }), { lease: '5m', operationTimeout: '20s' });
     try {
       for (let i = 0; i < 2; i++) await expect(locker.acquire('key')).rejects.toMatchObject(refusalOf(id));
       await expect(locker.claim('document', { owner: 'editor', ttl: '1m' })).rejects.toMatchObject(refusalOf(id));
-      expect(await lockOnce({ backend: server.url })).toBe('locked');
+      expect(await lockOnce({ backend: server.url, strict: false })).toBe('locked');
     } finally {
       await locker.close();
     }
@@ -180,7 +180,7 @@ describe.each([
 
   it('refuses row-level security on the marks table at the first read', () =>
     withRowSecurity('nestjs_locked_marks', async () => {
-      const locker = new Locker(open({ url: server.url }), { strict: true, operationTimeout: '20s' });
+      const locker = new Locker(open({ url: server.url }), { operationTimeout: '20s' });
       cleanups.push(() => locker.close());
       const reading = locker.getClaim('document');
       await expect(reading).rejects.toMatchObject(refusalOf('sql-row-level-security'));

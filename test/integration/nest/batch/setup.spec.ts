@@ -102,6 +102,11 @@ describe('fake locks', () => {
     expect(shop.runs).toEqual([['a', 'b']]);
   });
 
+  it('refuse `strict: false`, as the module does', async () => {
+    const shop = bindLocks(new (define())(), new FakeLocks({ strict: false }));
+    await expect(shop.sell(1, ['a'])).rejects.toThrow('is not allowed with `strict: false`');
+  });
+
   it('never repeat a run', async () => {
     const shop = bindLocks(new (define())());
     const outcomes = await Promise.allSettled([shop.sell(1, ['a']), shop.sell(1, ['bad'])]);
