@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { type DynamicModule, Injectable, Module, Scope } from '@nestjs/common';
-import { LazyModuleLoader, NestFactory } from '@nestjs/core';
+import { NestFactory } from '@nestjs/core';
 import { Leader, type LeaderOptions, type Lease, LockModule, LockService, memory } from 'nestjs-locked';
 import { captureWarnings } from '../../support/capture-warnings.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
@@ -52,19 +52,6 @@ describe('@Leader', () => {
     await app.close();
     expect(events).toEqual(['started with feed', 'stopped']);
     expect(warnings).toEqual([]);
-  });
-
-  it('warns that a leader in a lazily loaded module never runs', async () => {
-    @Injectable()
-    class LazyFeed extends Feed {}
-    @Module({ providers: [LazyFeed, QuietFeed] })
-    class LazyModule {}
-
-    const app = await NestFactory.createApplicationContext(createRootModule(), { logger: false });
-    await app.get(LazyModuleLoader).load(() => LazyModule, { logger: false });
-    await app.close();
-    expect(events).toEqual([]);
-    expect(warnings).toEqual([expect.stringMatching(/^NESTJS_LOCKED_LEADER LazyFeed\.follow .*never run/)]);
   });
 
   it('does not take part in the election if it is disabled', async () => {

@@ -17,6 +17,7 @@ import {
   UseLock,
 } from 'nestjs-locked';
 import { provideFakeLocks } from 'nestjs-locked/testing';
+import { ApplicationTransactionRunner } from '../../../lib/nest/service/lock.transactions.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
 import { boot } from '../../support/nest/application.js';
@@ -176,6 +177,14 @@ it('refuses `memory:` in staging, unless the URL declares a single process', asy
   await module.close();
 });
 
+it('closes the backend if the check of the data sources fails', async () => {
+  const backend = createConnectedBackend();
+  jest.spyOn(ApplicationTransactionRunner.prototype, 'checkAtStartup').mockRejectedValue(new Error('refused'));
+
+  await expect(boot({}, { backend })).rejects.toThrow('refused');
+  expect(backend.isOpen).toBe(false);
+});
+
 it('opens no backend for an import whose options arrive after a refusal', async () => {
   const backend = createConnectedBackend();
   const ping = jest.spyOn(backend, 'ping');
@@ -222,7 +231,7 @@ describe('a testing module', () => {
   it.each([
     ['fake locks', () => provideFakeLocks().locks],
     ['a mock', () => ({})],
-  ])('starts if %s replace LockService, because they do not know what the application allows', async (_, create) => {
+  ])("only warns if LockService is replaced by %s, without the application's `strict`", async (_, create) => {
     const module = await createBuilder().overrideProvider(LockService).useValue(create()).compile();
     await module.init();
     await module.close();

@@ -22,6 +22,11 @@ describe('a namespace', () => {
     },
   );
 
+  it('is refused if it contains `undefined`, but not with another missing value', () => {
+    expect(() => new Locker(memory(), { namespace: 'eu-undefined' })).toThrow("'key-namespace-missing-value'");
+    expect(() => new Locker(memory(), { namespace: 'dev-null' })).not.toThrow();
+  });
+
   it.each([' shop', 'shop\n', '\tshop\r\n'])('%j means the trimmed namespace', async (namespace) => {
     expect(await lockIn(namespace)).toBe('shop:order');
   });

@@ -74,7 +74,7 @@ describe('options', () => {
     ['mode', 'both'], ['mode', 'EXCLUSIVE'], ['handOver', true], ['handOver', 5], ['handOver', null],
     ['handOver.turns', 0], ['handOver.turns', 1.5], ['handOver.turns', '5x'], ['handOver.turns', NaN], ['handOver.typo', 1],
     ['namespace', ''], ['namespace', 'a:b'], ['namespace', 'a b'], ['namespace', 'x'.repeat(65)], ['namespace', 5],
-    ['namespace', 'shop\n'], ['label', 5], ['onBusy', 'ignore'], ['onBusy', null], ['onLost', true], ['awaitRelease', 'no'],
+    ['namespace', 'sh\nop'], ['label', 5], ['onBusy', 'ignore'], ['onBusy', null], ['onLost', true], ['awaitRelease', 'no'],
     ['signal', {}], ['signal', { aborted: false }], ['typo', 1], ['__proto__x', 1], ['constructor', 1], ['toString', 1],
 ])('F64: %s rejects %p', (name, bad) => {
     expect(getRejectedOption(() => prepareSettings(locker, createOptions(name, bad)))).toBe(name);

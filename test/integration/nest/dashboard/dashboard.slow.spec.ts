@@ -329,7 +329,8 @@ describe('the state of the dashboard', () => {
   ])('has, with allNamespaces %s, the locks and jobs %j', async (allNamespaces, keys) => {
     const backend = memory();
     const { url, locks } = await startDashboard({
-      locks: { backend, namespace: 'shop' },
+      // As a secret gives it.
+      locks: { backend, namespace: 'shop\n' },
       dashboard: { allNamespaces },
     });
     await hold(locks, 'a');
