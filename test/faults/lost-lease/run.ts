@@ -47,8 +47,11 @@ export async function slowWork(): Promise<void> {
 
 /** Makes the current run wait for work that can outlive its call, because that work may still write. */
 export function track<T>(work: Promise<T>): Promise<T> {
-  currentRun.getStore()?.tasks.push(Promise.allSettled([work]));
-  return work;
+  // A second consumer of `work` would hide that the holder awaits it.
+  let onEnded!: () => void;
+  const ended = new Promise<void>((resolve) => (onEnded = resolve));
+  currentRun.getStore()?.tasks.push(ended);
+  return work.finally(onEnded);
 }
 
 /** Returns a function that continues the current run where its async context does not reach, as in a request handler. */

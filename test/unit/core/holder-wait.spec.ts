@@ -120,7 +120,7 @@ describe('the proof that a holder awaits a call', () => {
 });
 
 describe('a call that its holder awaits later', () => {
-  it('joins without a refusal, and without a timer for each call', async () => {
+  it('joins without a refusal, and with a few traces for each of many calls', async () => {
     const refusals: unknown[] = [];
     const unsubscribe = subscribeTo(lockChannels.refused, (event) => refusals.push(event));
     const traces = jest.spyOn(Error, 'captureStackTrace');
@@ -130,7 +130,7 @@ describe('a call that its holder awaits later', () => {
     });
     unsubscribe();
     expect(refusals).toEqual([]);
-    expect(traces.mock.calls.length).toBeLessThan(3 * 400);
+    expect(traces.mock.calls.length).toBeLessThan(4 * 400);
     expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 

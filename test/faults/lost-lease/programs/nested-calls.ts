@@ -108,8 +108,7 @@ class NestedCalls extends Shapes {
   @Locked('item:<id>')
   stream(id: number, name: string): Promise<Readable> {
     const stream = new Readable({ read: () => undefined });
-    // Without the option, the library warns that the method does not wait for these calls.
-    const join = <T>(work: () => Promise<T>) => this.locks.using(`item:${id}`, { reentrant: true }, work);
+    const join = <T>(work: () => Promise<T>) => this.locks.using(`item:${id}`, work);
     const produce = async () => {
       const names = await join(() => this.shop.read(id));
       await slowWork();
