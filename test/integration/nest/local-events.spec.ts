@@ -96,6 +96,10 @@ async function start(options: Partial<LockModuleOptions> = {}, providers: Provid
   const imports = [EventEmitterModule.forRoot({ wildcard: true }), CqrsModule.forRoot()];
   const metadata = { imports, providers: [Listener, ScopedListener, Handler, ...providers] };
   app = await boot(metadata, { backend: memory(), ...options });
+
+  // NestJS 11 takes longer to create the first request-scoped instance, so it would call the listener out of order.
+  await emitter().emitAsync('scoped', new Sold(0));
+  handled = [];
 }
 
 /** Resolves after the waits of the module's `wait` that began earlier have ended. */
@@ -275,9 +279,10 @@ describe('a handler of local events', () => {
     const publish = (): void => range(5).forEach((id) => emitter().emit('sold', new Sold(id)));
     await start({ shutdown: { wait: 0 } }, [{ provide: 'hook', useValue: { onApplicationShutdown: publish } }]);
     work = () => setImmediate();
+    // The emitter removes its listeners in a hook of its own, which comes first on some versions of NestJS.
+    jest.spyOn(emitter(), 'removeAllListeners').mockReturnThis();
 
     await app.close();
-    emitter().removeAllListeners();
 
     expect([handled, errors]).toEqual([range(5), []]);
   });
