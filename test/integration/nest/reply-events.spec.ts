@@ -12,10 +12,13 @@ describe('a publisher that holds the key of a listener, and waits for its reply'
 
   /** Returns whether the reply has come within 6 s, after which the publisher gives up. */
   async function request(options: LockedOptions<'throw'>, eventsAhead = 0): Promise<boolean> {
+    // A warning is given once for each method and kind of key.
+    const key = eventsAhead === 0 ? 'prices' : 'queued-prices';
+
     @Injectable()
     class Prices {
       @OnEvent('request')
-      @Locked('prices', options)
+      @Locked(key, options)
       async onRequest(reply: () => void): Promise<void> {
         await Promise.resolve();
         reply();
@@ -24,7 +27,7 @@ describe('a publisher that holds the key of a listener, and waits for its reply'
 
     const app = await boot({ imports: [EventEmitterModule.forRoot()], providers: [Prices] });
     const emit = (reply: () => void) => app.get(EventEmitter2).emit('request', reply);
-    const outcome = app.get(LockService).using('prices', () => {
+    const outcome = app.get(LockService).using(key, () => {
       for (let i = 0; i < eventsAhead; i++) detached(() => emit(() => undefined));
       return new Promise<boolean>((resolve) => {
         emit(() => resolve(true));
@@ -36,8 +39,8 @@ describe('a publisher that holds the key of a listener, and waits for its reply'
     return await outcome;
   }
 
-  it('gets a warning instead of the reply', async () => {
-    expect(await request({})).toBe(false);
+  it.each([0, 1])('gets a warning instead of the reply, with %d events ahead', async (eventsAhead) => {
+    expect(await request({}, eventsAhead)).toBe(false);
     expect(warnings).toEqual([expect.stringMatching(/Prices\.onRequest still waits .*`reentrant: true`/)]);
   });
 

@@ -4,6 +4,7 @@ import { findPatches } from './find-patches.js';
 
 /** Changes to objects that this package creates, as `source member`. A `*` stands for computed names. */
 const OWN_OBJECTS: readonly string[] = [
+  'async-trace name',
   'backlog wake',
   'claim.record toJSON',
   'connection.view connection',
