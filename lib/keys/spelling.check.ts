@@ -1,7 +1,7 @@
 // A parameter that is declared as a number receives a string if no pipe converts it. `'7'` gives the same key as 7, but
 // `'07'` gives another one, and a database finds the same row by it.
 
-import type { KeyProblem } from '../core/diagnostics/key-refusal.js';
+import type { KeyProblem } from '../core/keys/key-problem.js';
 import type { ResolvedPlaceholder } from './argument.resolver.js';
 import type { DecoratedMethod } from './decorated-method.js';
 

@@ -5,22 +5,33 @@ import { warn } from '../warnings/warn.js';
 
 const EVENT = 'unhandledRejection';
 
-/** The warning for each error. */
-const warnings = new WeakMap<object, string>();
+interface FailedCall {
+  readonly message: string;
+  readonly holder: { readonly isLive: boolean } | undefined;
+}
 
-/** Turns `error` into a warning if nobody handles it, unless the application listens for unhandled rejections itself. */
-export function warnIfUnhandled<E extends Error>(error: E, caller: string): E {
-  warnings.set(error, `Nobody has handled the error of ${caller}, which has not run. ${error.message}`);
+const failedCalls = new WeakMap<object, FailedCall>();
+
+/**
+ * Turns `error` into a warning if nobody handles it, unless the application listens for unhandled rejections itself.
+ *
+ * @param holder the live lease whose code has started the call, and may be waiting for it
+ */
+export function warnIfUnhandled<E extends Error>(error: E, caller: string, holder?: FailedCall['holder']): E {
+  const message = `Nobody has handled the error of ${caller}, which has not run. ${error.message}`;
+  failedCalls.set(error, { message, holder });
   // Vitest reports no rejection at all if it finds a second listener.
   if (process.listenerCount(EVENT) === 0) process.on(EVENT, onUnhandledRejection);
   return error;
 }
 
 function onUnhandledRejection(reason: unknown): void {
-  const message = warnings.get(reason as object);
+  const call = failedCalls.get(reason as object);
 
-  if (message !== undefined) {
-    warn('reentrancy-call-failed', message);
+  if (call) {
+    warn('reentrancy-call-failed', call.message);
+    // The holder has ended with this error, so a script must not report success.
+    if (call.holder && !call.holder.isLive) process.exitCode ??= 1;
     return;
   }
 

@@ -1,16 +1,8 @@
 import { LockKeyError } from '../contract/errors.js';
+import type { KeyProblem } from '../keys/key-problem.js';
 import { quote } from '../util/record-text.js';
 import { warnOnce } from '../warnings/warn.js';
 import { describeHowToAllow, type StrictMode } from './strict-mode.js';
-
-/** A reason to refuse a key that a correct program may nevertheless use. */
-export interface KeyProblem {
-  readonly id: 'key-spelling' | 'key-record-missing-value';
-  /** Completes the sentence "The key …". It must not contain the key, because it can reach a client. */
-  readonly description: string;
-  /** Without the namespace. */
-  readonly key: string;
-}
 
 /**
  * Refuses a key, or warns if `strict` allows its problem.

@@ -1,7 +1,7 @@
 import { Injectable, Logger, type OnApplicationBootstrap, type OnModuleInit } from '@nestjs/common';
 import { DiscoveryService, ModulesContainer } from '@nestjs/core';
 import { LockUsageError } from '../../core/contract/errors.js';
-import { checkNamespace } from '../../core/contract/namespace.js';
+import { checkNamespace } from '../../core/diagnostics/namespace-check.js';
 import type { Locker } from '../../core/locker.js';
 import type { Lease } from '../../core/lease/lease.js';
 import { getBoundLockService } from '../invocation/lock.binding.js';

@@ -1,4 +1,5 @@
 // Makes a nested call that cannot join its holder's lease, and whose wait ends first.
+import { once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 
 const [scenario] = process.argv.slice(2);
@@ -9,6 +10,15 @@ const locker = new Locker(memory());
 
 let hasEnded = false;
 const call = () => locker.using('k', { wait: 0 }, () => 'ran').finally(() => (hasEnded = true));
+
+if (scenario === 'failed script') {
+  // A script that calls `main()` without a `catch()`. The callback hides its await.
+  const main = () => locker.once('k', () => new Promise((resolve, reject) => void call().then(resolve, reject)));
+  const warned = once(process, 'warning');
+  void main();
+  await warned;
+  hasEnded = false;
+}
 
 await locker.using('k', async () => {
   if (scenario === 'bun') await call();

@@ -195,6 +195,10 @@ describe('in a process of its own', () => {
     expect(await run(scenario)).toEqual({ code: 0, output });
   });
 
+  it('a script whose holder has failed with that error lives, but exits with 1', async () => {
+    expect(await run('failed script')).toEqual({ code: 1, output: expect.stringContaining('The process lives') });
+  });
+
   it('any other unhandled error still ends the process', async () => {
     const { code, output } = await run('other error');
     expect([code, output]).toEqual([1, expect.stringContaining('Error: another failure')]);
