@@ -1,6 +1,7 @@
 // Makes a nested call that cannot join its holder's lease, and whose wait ends first.
 import { once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
+import { from, lastValueFrom } from 'rxjs';
 
 const [scenario] = process.argv.slice(2);
 if (scenario === 'bun') Object.defineProperty(process.versions, 'bun', { value: '1.5.0' });
@@ -12,8 +13,8 @@ let hasEnded = false;
 const call = () => locker.using('k', { wait: 0 }, () => 'ran').finally(() => (hasEnded = true));
 
 if (scenario === 'failed script') {
-  // A script that calls `main()` without a `catch()`. The callback hides its await.
-  const main = () => locker.once('k', () => new Promise((resolve, reject) => void call().then(resolve, reject)));
+  // A script that calls `main()` without a `catch()`. lastValueFrom() hides its await.
+  const main = () => locker.once('k', () => lastValueFrom(from(call())));
   const warned = once(process, 'warning');
   void main();
   await warned;
