@@ -17,7 +17,6 @@ import { type Environment, readEnvironment } from './environment.js';
         backend: config.getOrThrow<string>('LOCK_URL'),
         namespace: 'shop',
         joinRepositories: true,
-        strict: true,
         mysqlIdleTimeout: true,
         lease: config.get<string>('LOCK_LEASE') || undefined,
         instance: config.get<string>('INSTANCE') || undefined,

@@ -22,7 +22,6 @@ interface Example {
 
 const PAGE = 'docs/guides/cron-jobs.md';
 const [application = ''] = await readCodeBlocks(PAGE, 'Cron jobs');
-const [plainLock = ''] = await readCodeBlocks(PAGE, 'A plain lock is not enough');
 const [earlyReturn = '', noSchedules = ''] = await readCodeBlocks(PAGE, 'Keep an instance out of the jobs');
 
 const everySecond = replacePassage(application, '0 3 * * *', '* * * * * *');
@@ -76,11 +75,13 @@ it('runs each tick of a schedule from configuration on one of two instances', as
 });
 
 it('refuses a job with a plain lock', async () => {
-  await expect(start(withJob(plainLock))).rejects.toThrow('every instance runs them');
+  await expect(start(replacePassage(application, /\{ once: 'tick'.*?\}/, '{}'))).rejects.toThrow(
+    'every instance runs them',
+  );
 });
 
 it('runs a job with a plain lock and `wait` on every instance', async () => {
-  const code = withJob(replacePassage(plainLock, "'settle'", "'settle', { wait: '1m' }"));
+  const code = replacePassage(application, /\{ once: 'tick'.*?\}/, "{ wait: '1m' }");
   const instances = [await start(code), await start(code)];
   const timers = instances.flatMap(({ app }) => [...app.get(SchedulerRegistry).getCronJobs().values()]);
   await Promise.all(timers.map((timer) => timer.fireOnTick()));
