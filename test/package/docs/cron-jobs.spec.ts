@@ -27,6 +27,8 @@ const [earlyReturn = '', noSchedules = ''] = await readCodeBlocks(PAGE, 'Keep an
 const everySecond = replacePassage(application, '0 3 * * *', '* * * * * *');
 const schedulesOff = replacePassage(noSchedules, ';', ',');
 const withJob = (method: string): string => replacePassage(application, /^ {2}@Cron.*?^ {2}\}$/ms, method);
+const withPlainLock = (options: string): string =>
+  withJob(`@Cron('0 3 * * *') @Locked('settle', ${options}) async settle() { console.log('Settling'); }`);
 
 const log = jest.spyOn(console, 'log').mockReturnValue(undefined);
 const getLines = (): string[] => log.mock.calls.map(([line]) => String(line));
@@ -75,13 +77,11 @@ it('runs each tick of a schedule from configuration on one of two instances', as
 });
 
 it('refuses a job with a plain lock', async () => {
-  await expect(start(replacePassage(application, /\{ once: 'tick'.*?\}/, '{}'))).rejects.toThrow(
-    'every instance runs them',
-  );
+  await expect(start(withPlainLock('{}'))).rejects.toThrow('every instance runs them');
 });
 
 it('runs a job with a plain lock and `wait` on every instance', async () => {
-  const code = replacePassage(application, /\{ once: 'tick'.*?\}/, "{ wait: '1m' }");
+  const code = withPlainLock("{ wait: '1m' }");
   const instances = [await start(code), await start(code)];
   const timers = instances.flatMap(({ app }) => [...app.get(SchedulerRegistry).getCronJobs().values()]);
   await Promise.all(timers.map((timer) => timer.fireOnTick()));
