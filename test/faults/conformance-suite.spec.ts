@@ -1,4 +1,4 @@
-import { MemoryBackend } from '../../lib/backends/memory/index.js';
+import { MemoryBackend } from '../../lib/backends/memory/memory.backend.js';
 import type { LockBackend } from '../../lib/core/contract/backend.js';
 import { describeLockBackend } from '../../lib/testing/index.js';
 import type { Fault } from '../support/faulty-backends/fault.js';

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-import { MemoryBackend } from '../../lib/backends/memory/index.js';
+import { MemoryBackend } from '../../lib/backends/memory/memory.backend.js';
 import { type Hold, isBusy, type Lease, type LockBackend, Locker, type UsingOptions } from '../../lib/core/index.js';
 import { backendFromUrl } from '../support/clients/backend-from-url.js';
 import { ensureConnected } from '../support/clients/ensure-connected.js';

@@ -4,4 +4,4 @@
  * @packageDocumentation
  */
 
-export { memory, MemoryBackend, type MemoryOptions } from './memory.backend.js';
+export { memory, type MemoryOptions } from './memory.backend.js';

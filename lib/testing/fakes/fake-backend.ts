@@ -8,7 +8,7 @@ import {
   type Wish,
 } from '../../core/contract/backend.js';
 import { MAX_LEASE_MS } from '../../core/contract/deadline.js';
-import { MemoryBackend } from '../../backends/memory/index.js';
+import { MemoryBackend } from '../../backends/memory/memory.backend.js';
 import { simulateBusyKeys } from '../../nest/messages/local-events.js';
 
 /** What a test has observed and asked for. `FakeLocks` shares it with its lockers and backends. */

@@ -1,7 +1,7 @@
 // The last release and the present package run in this process, on one memory backend. The tests raise the number of
 // heartbeat slots themselves, instead of starting a large fleet.
 import { jest } from '@jest/globals';
-import { MemoryBackend } from '../../../lib/backends/memory/index.js';
+import { MemoryBackend } from '../../../lib/backends/memory/memory.backend.js';
 import type { Locker } from '../../../lib/core/index.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
 import { pollUntil } from '../../support/timing/poll-until.js';

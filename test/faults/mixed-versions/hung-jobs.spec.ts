@@ -1,6 +1,6 @@
 // A run that outlasts `maxHold` merges its end into a job record that the other version may have changed. Both versions
 // run in this process, on the memory backend with a fake clock.
-import { MemoryBackend } from '../../../lib/backends/memory/index.js';
+import { MemoryBackend } from '../../../lib/backends/memory/memory.backend.js';
 import * as present from '../../../lib/core/index.js';
 import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
 import { allowWarnings } from '../../support/allow-warnings.js';

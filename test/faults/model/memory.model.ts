@@ -1,7 +1,7 @@
 import type { LockBackend } from '../../../lib/core/contract/backend.js';
 import { OPERATION_TIMEOUT_MS } from '../../../lib/core/contract/deadline.js';
 import { Locker } from '../../../lib/core/index.js';
-import { MemoryBackend } from '../../../lib/backends/memory/index.js';
+import { MemoryBackend } from '../../../lib/backends/memory/memory.backend.js';
 import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
 import { createSeededRandom } from '../../support/random.js';
 import { CallTracker } from './call-tracker.js';

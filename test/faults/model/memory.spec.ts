@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { MemoryBackend } from '../../../lib/backends/memory/index.js';
+import { MemoryBackend } from '../../../lib/backends/memory/memory.backend.js';
 import { grantFaults } from '../../support/faulty-backends/grant-faults.js';
 import { holdFaults } from '../../support/faulty-backends/hold-faults.js';
 import { createSeededRandom } from '../../support/random.js';

@@ -1,4 +1,4 @@
-import { MemoryBackend } from '../../../lib/backends/memory/index.js';
+import { MemoryBackend } from '../../../lib/backends/memory/memory.backend.js';
 import type { Lease, LockLostError, LostReason } from '../../../lib/core/index.js';
 import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
 import { createSeededRandom } from '../../support/random.js';

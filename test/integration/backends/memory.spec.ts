@@ -1,4 +1,4 @@
-import { MemoryBackend } from '../../../lib/backends/memory/index.js';
+import { MemoryBackend } from '../../../lib/backends/memory/memory.backend.js';
 import { describeLockBackend } from '../../../lib/testing/index.js';
 
 describeLockBackend('memory', () => {

@@ -6,7 +6,7 @@ import { Test } from '@nestjs/testing';
 import { map, type Observable } from 'rxjs';
 import { currentLease, detached, findCurrentLease, Locked, LockService, memory } from 'nestjs-locked';
 import { provideFakeLocks } from 'nestjs-locked/testing';
-import { MemoryBackend } from '../../../lib/backends/memory/index.js';
+import { MemoryBackend } from '../../../lib/backends/memory/memory.backend.js';
 import { systemClock } from '../../../lib/core/time/clock.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
 import { delayReply, FaultyBackend } from '../../support/core/faulty-backend.js';

@@ -7,6 +7,7 @@ import { lockTableDdl, markTableDdl, typeorm } from '../../../lib/backends/typeo
 import { zookeeper } from '../../../lib/backends/zookeeper/index.js';
 import { Locker, LockOptionsError } from '../../../lib/core/index.js';
 import { memory } from '../../../lib/backends/memory/index.js';
+import { prepareSettings } from '../../../lib/core/prepared-calls.js';
 
 /** Each injection is a prefix, then characters that could end an SQL identifier, then a payload. */
 const TERMINATORS = [
@@ -105,9 +106,14 @@ describe(`${INJECTIONS.length} injection strings`, () => {
     expect(isRejected(() => create('locks'))).toBe(false);
   });
 
-  it('are rejected as a namespace, except for the names that only SQL forbids', () => {
+  it('are rejected as a namespace, except for padded names and those that only SQL forbids', () => {
     const isAccepted = (namespace: string): boolean => !isRejected(() => new Locker(memory(), { namespace }));
-    expect([...INJECTIONS, 'a:b', 'x'.repeat(65), ''].filter(isAccepted)).toEqual([
+    const getUsed = (namespace: string): string => prepareSettings(new Locker(memory(), { namespace })).namespace;
+    expect([...INJECTIONS, 'a:b', 'x'.repeat(65), ''].filter(isAccepted).map(getUsed)).toEqual([
+      'locks',
+      'locks',
+      'x',
+      'x',
       '1locks',
       'lo-cks',
       'a.b',

@@ -1,7 +1,6 @@
 // Mocks of one entry point, in the Jest of a new NestJS 11 application.
 import 'reflect-metadata';
-import { type currentLease, detached, Locker, memory } from 'nestjs-locked';
-import { MemoryBackend } from 'nestjs-locked/memory';
+import { type currentLease, detached, type LockBackend, Locker, memory } from 'nestjs-locked';
 
 it('passes a mock of nestjs-locked/core on to nestjs-locked', () => {
   jest.isolateModules(() => {
@@ -25,7 +24,7 @@ it('passes a mock of nestjs-locked/memory on to nestjs-locked', () => {
 });
 
 it('lets a spy on a class see the calls that the library makes', async () => {
-  const acquire = jest.spyOn(MemoryBackend.prototype, 'acquire');
+  const acquire = jest.spyOn(Object.getPrototypeOf(memory({ singleProcess: true })) as LockBackend, 'acquire');
   const locker = new Locker(memory({ singleProcess: true }));
   await locker.using('order:1', () => undefined);
   await locker.close();

@@ -1,4 +1,4 @@
-import { MemoryBackend } from '../../../lib/backends/memory/index.js';
+import { MemoryBackend } from '../../../lib/backends/memory/memory.backend.js';
 import type { AcquireRequest, Busy, Hold, LockBackend, StoredHold, Wish } from '../../../lib/core/contract/backend.js';
 import { isBusy } from '../../../lib/core/contract/backend.js';
 import type { MarkStore } from '../../../lib/core/contract/marks.js';

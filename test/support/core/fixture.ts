@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { runInThisContext } from 'node:vm';
-import { MemoryBackend } from '../../../lib/backends/memory/index.js';
+import { MemoryBackend } from '../../../lib/backends/memory/memory.backend.js';
 import { Locker, type LockerOptions } from '../../../lib/core/index.js';
 import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
 import { FaultyBackend } from './faulty-backend.js';

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
 import { jest } from '@jest/globals';
-import { memory, MemoryBackend } from '../../../lib/backends/memory/index.js';
+import { memory, MemoryBackend } from '../../../lib/backends/memory/memory.backend.js';
 import { type Hold, isBusy, type LockBackend } from '../../../lib/core/contract/backend.js';
 import { LockOptionsError } from '../../../lib/core/contract/errors.js';
 import { Locker } from '../../../lib/core/locker.js';

@@ -1,4 +1,4 @@
-import { MemoryBackend } from '../../../lib/backends/memory/index.js';
+import { MemoryBackend } from '../../../lib/backends/memory/memory.backend.js';
 import { waitUntilEnded } from '../../../lib/cli/revoke/wait-until-ended.js';
 import { Locker } from '../../../lib/core/index.js';
 

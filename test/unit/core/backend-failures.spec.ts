@@ -1,4 +1,4 @@
-import { MemoryBackend } from '../../../lib/backends/memory/index.js';
+import { MemoryBackend } from '../../../lib/backends/memory/memory.backend.js';
 import { isBusy, LockBackendError, Locker, type ReleaseRequest } from '../../../lib/core/index.js';
 import { blackhole, delayReply, fails, never, type Operation } from '../../support/core/faulty-backend.js';
 import { LEASE, Fixture, watch } from '../../support/core/fixture.js';

@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { jest } from '@jest/globals';
-import { MemoryBackend } from '../../../lib/backends/memory/index.js';
+import { MemoryBackend } from '../../../lib/backends/memory/memory.backend.js';
 import { Locker } from '../../../lib/core/index.js';
 import type { Claim } from '../../../lib/core/recipes/claims/claim.js';
 import { parseFencingToken } from '../../../lib/fencing/index.js';

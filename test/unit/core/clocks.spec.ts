@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { MemoryBackend } from '../../../lib/backends/memory/index.js';
+import { MemoryBackend } from '../../../lib/backends/memory/memory.backend.js';
 import { type Lease, Locker, LockLostError, type UsingOptions } from '../../../lib/core/index.js';
 import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
 import { delayReply, blackhole, fails, FaultyBackend } from '../../support/core/faulty-backend.js';

@@ -1,4 +1,4 @@
-import { MemoryBackend } from '../../../lib/backends/memory/index.js';
+import { MemoryBackend } from '../../../lib/backends/memory/memory.backend.js';
 import { currentLease, currentLeases, findCurrentLease, Locker } from '../../../lib/core/index.js';
 import { failure, LEASE, Fixture } from '../../support/core/fixture.js';
 

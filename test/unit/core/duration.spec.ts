@@ -1,4 +1,4 @@
-import { MemoryBackend } from '../../../lib/backends/memory/index.js';
+import { MemoryBackend } from '../../../lib/backends/memory/memory.backend.js';
 import { parseDuration } from '../../../lib/core/contract/duration.js';
 import { Locker } from '../../../lib/core/index.js';
 import { prepareSettings } from '../../../lib/core/prepared-calls.js';

@@ -1,4 +1,4 @@
-import { MemoryBackend } from '../../../lib/backends/memory/index.js';
+import { MemoryBackend } from '../../../lib/backends/memory/memory.backend.js';
 import { LockBackendError, Locker } from '../../../lib/core/index.js';
 import { blackhole, delayReply, delayRequest, fails } from '../../support/core/faulty-backend.js';
 import { Fixture, LEASE, watch } from '../../support/core/fixture.js';

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { MemoryBackend } from '../../../lib/backends/memory/index.js';
+import { MemoryBackend } from '../../../lib/backends/memory/memory.backend.js';
 import { parseDuration } from '../../../lib/core/contract/duration.js';
 import { isLockError, Locker, LockOptionsError, type UsingOptions } from '../../../lib/core/index.js';
 import { prepareJob, prepareLead, prepareOnce } from '../../../lib/core/recipes/recipe-options.js';

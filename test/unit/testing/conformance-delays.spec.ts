@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { MemoryBackend } from '../../../lib/backends/memory/index.js';
+import { MemoryBackend } from '../../../lib/backends/memory/memory.backend.js';
 import { type AcquireRequest, isBusy, type LockBackend } from '../../../lib/core/contract/backend.js';
 import { describeLockBackend } from '../../../lib/testing/index.js';
 

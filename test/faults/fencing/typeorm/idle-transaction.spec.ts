@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DataSource, EntityManager } from 'typeorm';
-import { MemoryBackend } from '../../../../lib/backends/memory/index.js';
+import { MemoryBackend } from '../../../../lib/backends/memory/memory.backend.js';
 import { fencedTransaction } from '../../../../lib/backends/typeorm/index.js';
 import { LockBackendError, Locker } from '../../../../lib/core/index.js';
 import { FakeClock } from '../../../../lib/testing/fakes/fake-clock.js';

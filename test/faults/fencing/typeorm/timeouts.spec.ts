@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { MemoryBackend } from '../../../../lib/backends/memory/index.js';
+import { MemoryBackend } from '../../../../lib/backends/memory/memory.backend.js';
 import { fencedTransaction } from '../../../../lib/backends/typeorm/index.js';
 import { Locker } from '../../../../lib/core/index.js';
 import { FakeClock } from '../../../../lib/testing/fakes/fake-clock.js';

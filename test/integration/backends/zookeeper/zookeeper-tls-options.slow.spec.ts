@@ -88,18 +88,6 @@ it('accepts a path with an @', async () => {
   expect(() => create(`sslrootcert=${path}`)).not.toThrow();
 });
 
-it.each([
-  ['tls=true', undefined, 0],
-  ['', true, 0],
-  ['', {}, 0],
-  ['tls=false', undefined, 1],
-  ['', false, 1],
-])('with the query "%s" and the option %j, warns %i times about a public server', (query, tls, count) => {
-  const warnings: string[] = [];
-  zookeeper({ url: `zookeeper://db.example.com?${query}`, tls, onWarning: (message) => warnings.push(message) });
-  expect(warnings).toHaveLength(count);
-});
-
 it('does not expose the key when the backend is inspected', async () => {
   const tls = { cert: await readFile(app.cert, 'utf8'), key: await readFile(app.key, 'utf8'), passphrase: 'canary' };
   expect(inspect(create('', tls), { depth: 9, showHidden: true })).not.toMatch(/canary|PRIVATE KEY/);

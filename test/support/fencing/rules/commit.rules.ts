@@ -1,6 +1,6 @@
 import { afterCommit } from 'nestjs-locked';
 import { Locker } from 'nestjs-locked/core';
-import { MemoryBackend } from '../../../../lib/backends/memory/index.js';
+import { MemoryBackend } from '../../../../lib/backends/memory/memory.backend.js';
 import { FakeClock } from '../../../../lib/testing/fakes/fake-clock.js';
 import { Gate } from '../../gate.js';
 import { createLocker } from '../leases.fixture.js';

@@ -1,5 +1,5 @@
 import { type Claim, Locker } from 'nestjs-locked/core';
-import { MemoryBackend } from '../../../../lib/backends/memory/index.js';
+import { MemoryBackend } from '../../../../lib/backends/memory/memory.backend.js';
 import { FakeClock } from '../../../../lib/testing/fakes/fake-clock.js';
 import { acquireNewer, createLocker } from '../leases.fixture.js';
 import { decline, type Rules, STALE } from './rule.js';

@@ -1,4 +1,4 @@
-import { MemoryBackend } from '../../../../lib/backends/memory/index.js';
+import { MemoryBackend } from '../../../../lib/backends/memory/memory.backend.js';
 import {
   type CallOptions,
   type Lease,
