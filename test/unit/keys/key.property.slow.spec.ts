@@ -1,7 +1,8 @@
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { LockKeyError, LockUsageError } from '../../../lib/core/contract/errors.js';
-import { compileKey, type CompiledKey, type DecoratedMethod } from '../../../lib/keys/index.js';
+import { compileKey, type DecoratedMethod } from '../../../lib/keys/index.js';
+import type { CompiledKey } from '../../../lib/keys/key.compiler.js';
 import { propertyRuns } from '../../support/rounds.js';
 
 /**

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import { compileKey, type CompiledKey } from '../../../lib/keys/index.js';
+import { type CompiledKey, compileKey } from '../../../lib/keys/key.compiler.js';
 import { evaluateClass, type Method } from './evaluate.js';
 
 /** Compiles `template` for `Bank.pay(parameters)`. The lists imitate a bundler's output; `npm run apps` runs esbuild. */
