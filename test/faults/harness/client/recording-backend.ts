@@ -1,5 +1,4 @@
 import { type AcquireRequest, type Busy, type Hold, isBusy, type LockBackend, type Wish } from 'nestjs-locked/core';
-import { marginMs } from '../../../../lib/core/contract/deadline.js';
 import type { BackendEvent } from '../history/event.js';
 import { type Recorder, toSharedTime } from '../history/recorder.js';
 import type { DecisionClock } from './decision.clock.js';
@@ -180,8 +179,10 @@ function fullLeaseMs(hold: Hold, requestedMs: number): number {
   return hold.renew ? requestedMs : (hold.grantedMs ?? requestedMs);
 }
 
+/** States the margin itself, because a worker runs the bundle, which does not export it. */
 function withMargin(deadline: number, lengthMs: number): Bounds {
-  return { deadline, safeUntil: deadline - marginMs(lengthMs) };
+  const marginMs = Math.min(Math.max(50, lengthMs / 10), lengthMs / 5);
+  return { deadline, safeUntil: deadline - marginMs };
 }
 
 /** A provisional grant is shorter than the lease until its first renewal. A session has its own length. */
