@@ -150,8 +150,14 @@ describe('revoke', () => {
     expect([code, JSON.parse(stdout)]).toMatchObject([75, { key: 'shop:permits', outcome, hasEnded: false }]);
     await pollUntil('a lease is lost', () => Promise.resolve(leases.some(({ state }) => state === 'lost')));
     expect(leases.map(({ state }) => state).sort()).toEqual(['held', 'lost']);
-    const revocations = (await observer.inspect('permits')).holders.map(({ revocation }) => revocation?.reason);
-    expect(revocations).toEqual([undefined, 'Stuck import']);
+    const after = await observer.inspect('permits');
+    const reasons = new Map(after.holders.map(({ id, revocation }) => [id, revocation?.reason]));
+    expect(reasons).toEqual(
+      new Map([
+        [holders[0]!.id, undefined],
+        [holders[1]!.id, 'Stuck import'],
+      ]),
+    );
   });
 });
 

@@ -135,11 +135,11 @@ export const HUNG_CALLBACKS: readonly HungCallback[] = [
     create: (setup) => job(Cron(EVERY_SECOND), setup, { catchUp: '1h' }),
   },
   {
-    name: 'a nested call that a job has not awaited',
+    name: 'a reentrant call that a job has not awaited',
     expected: ALWAYS_PROCEEDS,
     create: ({ options, work }) => ({
       start(locks) {
-        const startNestedCall = (): void => void locks.using(KEY, work).catch(() => undefined);
+        const startNestedCall = (): void => void locks.using(KEY, { reentrant: true }, work).catch(() => undefined);
         locks.scheduleJob(KEY, { every: '1s', ...options }, startNestedCall);
       },
     }),
