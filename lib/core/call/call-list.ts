@@ -32,9 +32,15 @@ export class CallList {
     );
   }
 
-  /** Rejects all waiters, resolves when all calls have ended, and stops them after `timeoutMs`. */
+  /**
+   * Rejects the waiters, except those that finish the work of a running holder. Resolves when all calls have ended, and
+   * stops them after `timeoutMs`.
+   */
   finishAll(timeoutMs: number): Promise<void> {
-    for (const queue of this.queues.values()) queue.rejectWaiters(new LockShutdownError());
+    for (const queue of this.queues.values()) {
+      queue.rejectWaiters(new LockShutdownError(), ({ awaitedLease }) => !awaitedLease?.isLive);
+    }
+
     return this.#finish(() => true, timeoutMs);
   }
 

@@ -262,6 +262,18 @@ describe('a handler of local events', () => {
     expect(handled).toEqual([2, 1]);
   });
 
+  it.each(['awaits', 'does not await'])('handles a burst in order from a holder that %s emitAsync()', async (how) => {
+    await start();
+
+    await locks().using('stock', async () => {
+      const events = range(1_100).map((id) => emitter().emitAsync('sold', new Sold(id)));
+      await (how === 'awaits' ? Promise.all(events) : setImmediate());
+    });
+
+    await until(() => handled.length + errors.length >= 1_100);
+    expect([handled, errors]).toEqual([range(1_100), []]);
+  });
+
   it('gets the events that a handler publishes during the shutdown', async () => {
     await start({ shutdown: { wait: 0 } });
     work = async ({ id }) => {

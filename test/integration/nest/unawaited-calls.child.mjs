@@ -21,6 +21,19 @@ if (scenario === 'failed script') {
   hasEnded = false;
 }
 
+if (scenario === 'shutdown' || scenario === 'loss') {
+  const other = new Locker(memory());
+  const warned = once(process, 'warning');
+  const holder = other.using('k', { maxHold: scenario === 'loss' ? 200 : '1m' }, async () => {
+    void other.using('k', () => 'ran');
+    await warned;
+  });
+  holder.catch(() => undefined);
+  await setImmediate();
+  if (scenario === 'shutdown') void other.close({ drain: 20 });
+  await warned;
+}
+
 await locker.using('k', async () => {
   if (scenario === 'bun') await call();
   else if (scenario === 'timer') setTimeout(async () => await call());

@@ -141,8 +141,21 @@ describe('an override that may keep the lock', () => {
       return this.locks.using(`order:${id}`, () => id);
     }
   }
+  class WithLockHelper extends Orders {
+    locks!: LockService;
 
-  it.each([ThroughHelper, ThroughPrototype, ThroughLockedMethod, ThroughService])('only warns: %p', async (type) => {
+    withLock(id: string): Promise<string> {
+      return this.locks.using(`order:${id}`, () => id);
+    }
+  }
+  class ThroughInheritedHelper extends WithLockHelper {
+    override pay(id: string): Promise<string> {
+      return this.withLock(id);
+    }
+  }
+
+  const types = [ThroughHelper, ThroughPrototype, ThroughLockedMethod, ThroughService, ThroughInheritedHelper];
+  it.each(types)('only warns: %p', async (type) => {
     await start(type);
     expect(warnings).toEqual([expect.stringContaining(`may run without a lock: ${type.name}.pay.`)]);
   });

@@ -212,4 +212,60 @@ describe('a nested call', () => {
       expect(events).toEqual(['holder', 'call']);
     });
   });
+
+  it.each<[string, (calls: Promise<unknown>[]) => Promise<unknown>, () => unknown]>([
+    ['Promise.all() has rejected', (calls) => Promise.all(calls), () => Promise.reject(new Error('failed'))],
+    ['Promise.any() has resolved', (calls) => Promise.any(calls), () => undefined],
+    ['Promise.race() has resolved', (calls) => Promise.race(calls), () => undefined],
+  ])('runs after the release if its turn comes after %s', async (_, combine, first) => {
+    const events: string[] = [];
+    let calls: Promise<unknown>[] = [];
+
+    await fixture.locker.using('k', async () => {
+      const steps = [first, () => events.push('second'), () => events.push('third')];
+      calls = steps.map((step) => fixture.locker.using('k', step));
+      await combine(calls).catch(() => undefined);
+      await fixture.settle();
+      events.push('holder');
+    });
+    await Promise.allSettled(calls);
+    expect(events).toEqual(['holder', 'second', 'third']);
+  });
+
+  it('names `reentrant: true` if a later nested call awaits it', async () => {
+    const holder = watch(
+      fixture.locker.using('k', async () => {
+        const earlier = fixture.locker.using('k', { wait: '2s', onBusy: 'skip' }, () => 1);
+        await fixture.locker.using('k', async () => await earlier);
+      }),
+    );
+    await fixture.settle();
+    await fixture.clock.advance(2_100);
+    await fixture.settle();
+    expect(holder.error).toMatchObject({ code: 'LOCK_USAGE', message: expect.stringContaining('`reentrant: true`') });
+  });
+
+  it.each(['before', 'after'])('that starts %s close() joins, or runs after the release', async (when) => {
+    const events: string[] = [];
+    const call = (name: string) => fixture.locker.using('k', () => events.push(name));
+    const [started, closing] = [gate(), gate()];
+
+    const holder = fixture.locker.using('k', async () => {
+      started.open();
+      if (when === 'after') await closing.opened;
+      void call('unawaited');
+      const awaitedLater = call('awaited');
+      await closing.opened;
+      await fixture.settle();
+      await awaitedLater;
+      events.push('holder');
+    });
+    await started.opened;
+    await setImmediate();
+    const closed = fixture.locker.close();
+    closing.open();
+
+    await Promise.all([holder, closed]);
+    expect(events).toEqual(['awaited', 'holder', 'unawaited']);
+  });
 });

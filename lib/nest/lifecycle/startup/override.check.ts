@@ -19,8 +19,9 @@ const ASSIGNMENT = /([\p{ID_Continue}$]+)\s*=(?![=>])/gu;
 const READ_WITHOUT_CALL = /\.([\p{ID_Continue}$]+)(?![\p{ID_Continue}$]|\s*[(=])/gu;
 const CALL_ON_THIS = /\bthis\.([\p{ID_Continue}$]+)\s*\(/gu;
 
-/** Code that can reach the base method without `super`, or that takes a lock itself. */
-const OTHER_WAY_TO_LOCK = /prototype|\.(?:using|acquire|tryAcquire)\s*\(/i;
+/** Code that can reach the base method without `super`. */
+const REACHES_BASE_METHOD = /prototype/i;
+const TAKES_LOCK = /\.(?:using|acquire|tryAcquire)\s*\(/;
 
 /** Whether an override skips the lock of its base method. */
 type Verdict = 'certain' | 'possible' | 'no';
@@ -107,15 +108,24 @@ function judgeMethod(
 /** Whether any code of the class may call the base method, call another locked method, or take a lock itself. */
 function mayLock(type: object, property: string | symbol, locked: readonly PropertyKey[]): boolean {
   const source = getSource(type);
+  const calls = listNames(source, CALL_ON_THIS).filter((name) => name !== property);
   return (
     mayCallSuper(type, property) ||
-    OTHER_WAY_TO_LOCK.test(source) ||
+    REACHES_BASE_METHOD.test(source) ||
+    TAKES_LOCK.test(source) ||
     listNames(source, READ_WITHOUT_CALL).includes(property) ||
-    listNames(source, CALL_ON_THIS).some((name) => name !== property && locked.includes(name))
+    calls.some((name) => locked.includes(name) || isInheritedLockHelper(type, name))
   );
 }
 
-function getOwnFunction(owner: object, property: string | symbol): object | undefined {
+function isInheritedLockHelper(type: object, name: PropertyKey): boolean {
+  return [...listPrototypes(Reflect.get(type, 'prototype') as object)].some((prototype) => {
+    const method = getOwnFunction(prototype, name);
+    return method !== undefined && TAKES_LOCK.test(getSource(method));
+  });
+}
+
+function getOwnFunction(owner: object, property: PropertyKey): object | undefined {
   const value: unknown = Object.getOwnPropertyDescriptor(owner, property)?.value;
   return typeof value === 'function' ? value : undefined;
 }
