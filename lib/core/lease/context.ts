@@ -60,6 +60,8 @@ export interface LockerContext {
   readonly order: LockOrderChecker | undefined;
   readonly strict: StrictMode | undefined;
   readonly counts: { held: number; waiting: number };
+  /** The part of `counts.waiting` that has `hasOwnQuota`. */
+  waitersWithOwnQuota: number;
   /** Returns the calls in the local queues of these keys. */
   findWaiters(storeKeys: ReadonlySet<string>): WaitingCall[];
   /** The upper limit on waits, except those of events. Infinite until the application begins to shut down. */

@@ -139,6 +139,17 @@ describe.each<[string, (event: Sold) => unknown]>([
     expect([handled, errors]).toEqual([range(1_100), []]);
   });
 
+  it.each([5, 1_100])('run before a later call on their key, in a burst of %i', async (count) => {
+    await start();
+    work = () => setImmediate();
+
+    publishMany(count);
+    // Some listeners are called in a later iteration of the event loop.
+    await until(() => handled.length > 0);
+
+    expect(await locks().using('stock', () => handled.length)).toBe(count);
+  });
+
   it.each([0, 10])("outlast the module's `wait` of %i ms", async (wait) => {
     await start({ wait });
     const lease = await locks().acquire('stock');

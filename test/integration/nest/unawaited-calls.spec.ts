@@ -6,7 +6,7 @@ import { setImmediate } from 'node:timers/promises';
 import { Controller, Get, Injectable } from '@nestjs/common';
 import { EventEmitter2, EventEmitterModule, OnEvent } from '@nestjs/event-emitter';
 import PQueue from 'p-queue';
-import { defer, isObservable, lastValueFrom, type Observable } from 'rxjs';
+import { defer, from, isObservable, lastValueFrom, type Observable } from 'rxjs';
 import request from 'supertest';
 import { afterCommit, Locked, LockService, UseLock } from 'nestjs-locked';
 import { bindLocks } from 'nestjs-locked/testing';
@@ -63,6 +63,12 @@ class Account {
   @Locked('account')
   observe(): Observable<void> {
     return defer(() => this.add());
+  }
+
+  @Locked('account')
+  async toObservable(call: () => Promise<unknown>): Promise<Observable<unknown>> {
+    await setImmediate();
+    return from(call());
   }
 
   @Locked('other')
@@ -142,6 +148,12 @@ describe('a nested call of a @Locked method', () => {
 
   it('needs `reentrant: true` if the holder subscribes to it, which hides whether it waits', async () => {
     await expect(account.run(() => lastValueFrom(account.observeAtOnce()))).rejects.toThrow('`reentrant: true`');
+  });
+
+  it('is not skipped silently if its holder returns it inside an Observable', async () => {
+    const locks = app.get(LockService);
+    const skipping = () => locks.using('account', { wait: 0, onBusy: 'skip' }, () => 'ran');
+    await expect(lastValueFrom(await account.toObservable(skipping))).rejects.toThrow('`reentrant: true`');
   });
 
   it('needs the proof under an async handler of a microservice that declares no return type', async () => {
