@@ -19,12 +19,7 @@ export type TransactionProbe = () => boolean;
 
 /** A database that the `transaction` option can name. */
 export interface TransactionSource {
-  run(
-    held: Lease | LeaseSet,
-    tick: Date | undefined,
-    callback: () => Promise<unknown>,
-    usedBy?: string,
-  ): Promise<unknown>;
+  run(held: Lease | LeaseSet, tick: Date | undefined, callback: () => Promise<unknown>): Promise<unknown>;
   getTarget(): TransactionTarget;
   readonly isInTransaction: TransactionProbe;
   /** Whether the queries of this client join its transactions by themselves. */
