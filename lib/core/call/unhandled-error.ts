@@ -2,36 +2,58 @@
 // rejected promise may be one of the application, so only a listener on the process can tell that this has happened.
 
 import { warn } from '../warnings/warn.js';
+import type { WarningId } from '../warnings/warning-catalogue.js';
 
 const EVENT = 'unhandledRejection';
+/** Limits the search for a registered error, because causes can form a cycle. */
+const MAX_CAUSES = 5;
 
-interface FailedCall {
+interface Warning {
+  readonly id: WarningId;
   readonly message: string;
-  readonly holder: { readonly isLive: boolean } | undefined;
+  /** The live lease whose code has started the call, and may be waiting for it. */
+  readonly holder?: { readonly isLive: boolean } | undefined;
 }
 
-const failedCalls = new WeakMap<object, FailedCall>();
+/** `fatal` stands for an error that is left to Node, whatever its causes are. */
+const registered = new WeakMap<object, Warning | 'fatal'>();
 
-/**
- * Turns `error` into a warning if nobody handles it, unless the application listens for unhandled rejections itself.
- *
- * @param holder the live lease whose code has started the call, and may be waiting for it
- */
-export function warnIfUnhandled<E extends Error>(error: E, caller: string, holder?: FailedCall['holder']): E {
-  const message = `Nobody has handled the error of ${caller}, which has not run. ${error.message}`;
-  failedCalls.set(error, { message, holder });
+/** Turns `error` into a warning if nobody handles it, unless the application listens for unhandled rejections itself. */
+export function warnIfUnhandled<E extends Error>(error: E, warning: Warning): E {
+  registered.set(error, warning);
   // Vitest reports no rejection at all if it finds a second listener.
   if (process.listenerCount(EVENT) === 0) process.on(EVENT, onUnhandledRejection);
   return error;
 }
 
-function onUnhandledRejection(reason: unknown): void {
-  const call = failedCalls.get(reason as object);
+/** Undoes {@link warnIfUnhandled} for `error`, but not for the errors that it wraps. */
+export function failIfUnhandled(error: object): void {
+  registered.set(error, 'fatal');
+}
 
-  if (call) {
-    warn('reentrancy-call-failed', call.message);
+/** Returns the error, among `reason` and its causes, that would become a warning. */
+export function findWarningError(reason: unknown): object | undefined {
+  let error = reason;
+
+  for (let depth = 0; depth <= MAX_CAUSES && typeof error === 'object' && error !== null; depth++) {
+    const entry = registered.get(error);
+    if (entry) return entry === 'fatal' ? undefined : error;
+    // Database clients wrap the error of a query. Sequelize calls its cause `original`.
+    const { cause, original } = error as { readonly cause?: unknown; readonly original?: unknown };
+    error = cause ?? original;
+  }
+
+  return undefined;
+}
+
+function onUnhandledRejection(reason: unknown): void {
+  const error = findWarningError(reason);
+
+  if (error) {
+    const { id, message, holder } = registered.get(error) as Warning;
+    warn(id, message);
     // The holder has ended with this error, so a script must not report success.
-    if (call.holder && !call.holder.isLive) process.exitCode ??= 1;
+    if (holder && !holder.isLive) process.exitCode ??= 1;
     return;
   }
 

@@ -159,12 +159,15 @@ describe('strict on PostgreSQL', () => {
     expect(await bank.balances()).toEqual(UNCHANGED);
   });
 
-  it('only warns under a claim, which has no Locker', async () => {
+  it('is always strict under a claim, which has no Locker', async () => {
     const { locks } = await start();
     const result = await locks.claim('document', { owner: 'editor', ttl: '1m' });
     assert(result.claimed);
-    await fencedTransaction(dataSource, result.claim, () => add(dataSource, 2));
-    expect(warnings).toEqual([expect.stringContaining('outside its fenced transaction')]);
+    const call = fencedTransaction(dataSource, result.claim, { joinRepositories: false }, () =>
+      caught(add(dataSource, 2)),
+    );
+    await expect(call).rejects.toThrow(/outside its fenced transaction.*cannot allow this under a claim/);
+    expect(await bank.balances()).toEqual(UNCHANGED);
   });
 
   it('refuses a query after COMMIT', () =>

@@ -10,6 +10,7 @@ import { createView } from '../../transaction/client/create-view.js';
 import { controlsTransaction, getSql, needsSession } from '../../transaction/statements/transaction-control.js';
 import { createLateQueryError } from '../../transaction/transaction.errors.js';
 import { warnAtCallSite } from '../../check/warn-at-call-site.js';
+import { toTaskRefusal } from '../../transaction/scope/task-refusals.js';
 import type { StatementMonitor } from '../../transaction/statements/statement.monitor.js';
 import { hasMethods, type Methods, runInTransaction } from '../../transaction/client/transaction-client.js';
 
@@ -104,7 +105,7 @@ function createLateRunner(monitor: StatementMonitor, { getConnection }: ViewOpti
       if (!(await monitor.outcome)) throw createLateQueryError();
       const message =
         'A query ran after its fenced transaction had committed, so it is not fenced. Add `await` to every query in the transaction callback.';
-      monitor.strict?.check('fencing-query-after-commit', message);
+      monitor.strict?.check('fencing-query-after-commit', message, toTaskRefusal);
       warnAtCallSite('fencing-query-after-commit', message, callSite);
       return await runInTransaction(monitor.client, (tx) => (getConnection(tx) as Methods<typeof name>)[name](...args));
     });

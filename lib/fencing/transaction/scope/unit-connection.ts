@@ -26,12 +26,19 @@ export class UnitConnection {
   #hooks: ConnectionHooks = {};
   #keepAlive: KeepAlive | undefined;
   #hasWritten = false;
+  /** Whether one of the queries since the connection was last idle is a write. */
+  #isBusyWithWrite = false;
 
   constructor(private readonly leaseLengthMs: number) {}
 
   /** Whether the application has sent a write in the transaction. */
   get hasWritten(): boolean {
     return this.#hasWritten;
+  }
+
+  /** Whether a write is still running, as far as the client shows that. */
+  get isWriting(): boolean {
+    return this.#isBusyWithWrite && this.queries?.isIdle === false;
   }
 
   /** The running queries, if the client shows them. */
@@ -58,8 +65,10 @@ export class UnitConnection {
     this.#keepAlive = undefined;
   }
 
-  recordWrite(): void {
-    this.#hasWritten = true;
+  /** Call this before a query of the application is sent. */
+  recordQuery(isWrite: boolean): void {
+    this.#hasWritten ||= isWrite;
+    this.#isBusyWithWrite = isWrite || this.isWriting;
   }
 
   /** Lists the savepoints around the calling code. */

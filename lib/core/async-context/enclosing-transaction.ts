@@ -1,0 +1,12 @@
+import { ContextSlot } from './context-slot.js';
+
+/** What the core needs of a fenced transaction. `UnitOfWork` implements it. */
+export interface EnclosingTransaction {
+  /** Whether the calling code belongs to the transaction, unlike an event handler or `detached()`. */
+  readonly isOwner: boolean;
+  /** Whether its callback, or work that it waits for, is still running. */
+  readonly acceptsParts: boolean;
+}
+
+/** The innermost fenced transaction whose callback has started the calling code, even if it has ended. */
+export const enclosingTransaction = new ContextSlot<EnclosingTransaction | undefined>();
