@@ -5,10 +5,14 @@ import { getFields } from '../check/result-rows.js';
 import { type AdaptedClient, type ClientAdapter, getHooks } from '../transaction/client/client-adapter.js';
 import type { TransactionClient } from '../transaction/client/transaction-client.js';
 import { inspectMikroOrm } from './mikro-orm/mikro-orm.inspection.js';
+import { USE_DETACHED } from './outside-write.check.js';
 import { warnAboutPostgresJs3 } from './postgres-js.js';
+import { guardPostgresJs, inspectPostgresJs } from './postgres-js.watcher.js';
 import { decodePrismaError } from './prisma/prisma.errors.js';
 import { inspectPrisma } from './prisma/prisma.inspection.js';
 import { startPrismaWatchdog } from './prisma/prisma.watchdog.js';
+
+const POSTGRES_JS_ADVICE = `Query on currentTransaction(sql), and nest with its savepoint(). ${USE_DETACHED}`;
 
 export function adaptClient<Tx>(client: TransactionClient<Tx>): AdaptedClient<Tx> {
   const hooks = getHooks(client);
@@ -18,7 +22,12 @@ export function adaptClient<Tx>(client: TransactionClient<Tx>): AdaptedClient<Tx
     return hooks.inspect?.(tx, engine);
   };
 
-  return { client, adapter: { decodeError, startWatchdog: startPrismaWatchdog, ...hooks, inspect } };
+  const watch: ClientAdapter['watch'] = (tx, monitor) => {
+    guardPostgresJs(client.client, tx, monitor, POSTGRES_JS_ADVICE);
+    return hooks.watch?.(tx, monitor) ?? {};
+  };
+
+  return { client, adapter: { decodeError, startWatchdog: startPrismaWatchdog, ...hooks, inspect, watch } };
 }
 
 /** Sequelize has the driver's error in `original`. Drizzle has it in `cause`, next to `query`. */
@@ -30,6 +39,7 @@ function decodeError(error: unknown, { trustsCause } = { trustsCause: true }): C
 
 function inspectPostgresClient(client: object): void {
   warnAboutPostgresJs3(client);
+  inspectPostgresJs(client);
   inspectPrisma(client);
   inspectMikroOrm(client);
 }

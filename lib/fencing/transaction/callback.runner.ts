@@ -94,7 +94,7 @@ export class CallbackRunner<Tx> {
   async #explain(error: unknown, elapsedMs: number): Promise<unknown> {
     const decoded = this.adapted.adapter.decodeError(error, { trustsCause: false });
     // Some clients wrap the error of a refused statement in their own.
-    if (this.monitor.refusal && decoded instanceof LockUsageError) return this.monitor.refusal;
+    if (decoded instanceof LockUsageError) return this.monitor.refusal ?? decoded;
     if (!isClosedConnection(decoded)) return error;
     const lost = toLostError(this.lease, error);
     const mayHaveStalled = this.#hasWatchdog && elapsedMs >= getTimeoutMs(this.lease);

@@ -21,6 +21,8 @@ export async function importFrom(folder, name) {
  * @property {object} [txHost] The TransactionHost, with nestjs-cls.
  * @property {(id: number) => Promise<number>} read Reads a balance in the current transaction.
  * @property {(id: number, balance: number) => Promise<unknown>} write
+ * @property {(id: number, balance: number) => Promise<unknown>} [writeInjected] Writes on the injected client, if `write` does not.
+ * @property {(id: number, balance: number) => Promise<unknown>} [writeOutside] Writes on another connection. Default: `writeInjected`.
  * @property {(tx: object, sql: string) => Promise<unknown>} [query] An application's query, if `transactions.query` differs.
  * @property {() => Promise<unknown>} close
  */
@@ -43,7 +45,21 @@ async function openDriver(url, size) {
       return (result.rows ?? result[0])[0].balance;
     },
     write: (id, balance) => query(`UPDATE accounts SET balance = ${balance} WHERE id = ${id}`),
+    writeInjected: (id, balance) => pool.query(`UPDATE accounts SET balance = ${balance} WHERE id = ${id}`),
     close: () => pool.end(),
+  };
+}
+
+/** The custom client of the manual. */
+async function openPostgresJs(url, max) {
+  const sql = (await import('postgres')).default(url, { max });
+  const write = async (on, id, balance) => await on`UPDATE accounts SET balance = ${balance} WHERE id = ${id}`;
+  return {
+    transactions: { client: sql, transaction: (work) => sql.begin(work), query: (tx, text) => tx.unsafe(text) },
+    read: async (id) => (await currentTransaction(sql)`SELECT balance FROM accounts WHERE id = ${id}`)[0].balance,
+    write: (id, balance) => write(currentTransaction(sql), id, balance),
+    writeInjected: (id, balance) => write(sql, id, balance),
+    close: () => sql.end(),
   };
 }
 
@@ -60,6 +76,7 @@ async function openKnex(url, max, config = {}) {
     transactions: fencing.knexTransactions(knex),
     read: async (id) => (await account(id).first()).balance,
     write: async (id, balance) => await account(id).update({ balance }),
+    writeInjected: async (id, balance) => await knex('accounts').where({ id }).update({ balance }),
     close: () => knex.destroy(),
   };
 }
@@ -90,6 +107,7 @@ async function openKysely(url, size, { postgres, isJoined = false } = {}) {
     transactions: isJoined ? fencing.pgTransactions(pool) : fencing.kyselyTransactions(db, pool),
     read: async (id) => (await tx().selectFrom('accounts').selectAll().where('id', '=', id).execute())[0].balance,
     write: (id, balance) => tx().updateTable('accounts').set({ balance }).where('id', '=', id).execute(),
+    writeInjected: (id, balance) => db.updateTable('accounts').set({ balance }).where('id', '=', id).execute(),
     close: () => created.end(),
   };
 }
@@ -103,6 +121,7 @@ async function openSequelize(url, max, dialectModule) {
     transactions: fencing.sequelizeTransactions(sequelize),
     read: async (id) => (await Account.findOne(where(id))).balance,
     write: (id, balance) => Account.update({ balance }, where(id)),
+    writeInjected: (id, balance) => Account.update({ balance }, { where: { id } }),
     query: (transaction, sql) => sequelize.query(sql, { transaction }),
     close: () => sequelize.close(),
   };
@@ -119,6 +138,8 @@ async function openMikroOrm(url, max, folder) {
     transactions: fencing.mikroOrmTransactions(orm.em),
     read: async (id) => (await find(id)).balance,
     write: async (id, balance) => Object.assign(await find(id), { balance }),
+    writeInjected: (id, balance) => orm.em.nativeUpdate(Account, id, { balance }),
+    writeOutside: (id, balance) => orm.em.fork().nativeUpdate(Account, id, { balance }),
     close: () => orm.close(),
   };
 }
@@ -153,6 +174,7 @@ async function openDrizzle(url, size, { usesCls = false, usesPostgresJs = false,
     transactions: host ? fencing.clsTransactions(host) : register(),
     read: async (id) => (await tx().select().from(accounts).where(eq(accounts.id, id)))[0].balance,
     write: async (id, balance) => await tx().update(accounts).set({ balance }).where(eq(accounts.id, id)),
+    writeInjected: async (id, balance) => await db.update(accounts).set({ balance }).where(eq(accounts.id, id)),
     close: () => pool.end(),
   };
 }
@@ -175,6 +197,7 @@ async function openPrisma(
     transactions: host ? fencing.clsTransactions(host) : fencing.prismaTransactions(prisma),
     read: async (id) => (await account().findUniqueOrThrow({ where: { id } })).balance,
     write: async (id, balance) => await account().update({ where: { id }, data: { balance } }),
+    writeInjected: async (id, balance) => await prisma.account.update({ where: { id }, data: { balance } }),
     close: () => prisma.$disconnect(),
   };
 }
@@ -201,8 +224,9 @@ const JOINED = {
   'Prisma and joinTransactions': (url, size) => openPrisma(url, size, { isJoined: true }),
 };
 
-/** Other versions and drivers, which only some specs use. Each needs a folder of `tools/`. */
+/** Other versions and drivers, which only some specs use. Most need a folder of `tools/`. */
 const VARIANTS = {
+  'postgres.js': openPostgresJs,
   'MikroORM 7.1': (url, size) => openMikroOrm(url, size, 'mikro-orm-7.1'),
   'Kysely and postgres.js': async (url, size) =>
     openKysely(url, size, { postgres: (await import('postgres')).default }),
@@ -223,6 +247,7 @@ export const CLIENT_NAMES = Object.keys(CLIENTS);
  * @param {number} poolSize
  * @returns {Promise<OpenClient>}
  */
-export function openClient(name, url, poolSize) {
-  return (CLIENTS[name] ?? JOINED[name] ?? VARIANTS[name])(url, poolSize);
+export async function openClient(name, url, poolSize) {
+  const client = await (CLIENTS[name] ?? JOINED[name] ?? VARIANTS[name])(url, poolSize);
+  return { writeOutside: client.writeInjected, ...client };
 }

@@ -4,6 +4,7 @@
  * a rollback. After a commit, it runs in a transaction of its own, in order with the other late queries of that call.
  */
 
+import { runWithoutCaller } from '../../../core/async-context/current-caller.js';
 import { CallSite } from '../../../core/diagnostics/call-site.js';
 import { intercept, type Method } from '../../../core/util/intercept.js';
 import { createView } from '../../transaction/client/create-view.js';
@@ -137,7 +138,8 @@ export function sendInTurn(monitor: StatementMonitor): void {
   monitor.dispatchWith(([query, ...rest], send) => {
     // pg reads a query's options during the call, so the caller may reuse their object.
     const copy = query?.constructor === Object && !hasMethods(query, 'submit') ? { ...query } : query;
-    return replyAsPg([copy, ...rest], (args) => inTurn(() => send(...args)));
+    // Its turn can come after the monitor has ended, when it would look like a write outside the transaction.
+    return replyAsPg([copy, ...rest], (args) => inTurn(() => runWithoutCaller(() => send(...args))));
   });
 }
 

@@ -5,7 +5,9 @@ import {
   type TransactionClient,
   type TransactionOf,
 } from '../../transaction/client/transaction-client.js';
+import { USE_DETACHED } from '../outside-write.check.js';
 import { createPoolClient, type PooledConnection } from './pool.client.js';
+import { findDriverPool } from './pool.watcher.js';
 
 /** With `sql_mode=ORACLE`, and inside a compound statement, the word BEGIN starts a block. */
 const BEGIN = 'START TRANSACTION';
@@ -29,6 +31,8 @@ export function mysql2Transactions<Client extends { getConnection(): Promise<unk
   );
   const { waitForConnections, queueLimit } = getFields(getFields(getFields(pool)['pool'])['config']);
   return createPoolClient(client, {
+    pool: findDriverPool(client) ?? client,
+    advice: `Query on currentTransaction(pool). ${USE_DETACHED}`,
     connect: () => client.getConnection(),
     destroy: (connection) => connection.destroy(),
     beginSql: BEGIN,

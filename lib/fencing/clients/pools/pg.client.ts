@@ -8,8 +8,11 @@ import {
   type TransactionOf,
   type WithMethods,
 } from '../../transaction/client/transaction-client.js';
+import { USE_DETACHED } from '../outside-write.check.js';
 import { unwrapPool } from './joined.pool.js';
 import { createPoolClient, type PooledConnection } from './pool.client.js';
+
+const ADVICE = `Use only the pool that joinTransactions(pool) returns, or query on currentTransaction(pool). ${USE_DETACHED}`;
 
 /**
  * Connects fenced transactions to a `Pool` of `pg`, whose connections get an `error` listener.
@@ -27,6 +30,8 @@ export function pgTransactions<Client extends WithMethods<'connect'> & { readonl
   const client = asClient<'connect', Promise<PooledConnection>>(isPgPool(pool) && pool, 'a Pool of pg', 'connect');
   ignoreConnectionErrors(pool);
   return createPoolClient(client, {
+    pool: unwrapPool(client),
+    advice: ADVICE,
     connect: () => unwrapPool(client).connect(),
     destroy: (connection) => connection.release(true),
     beginSql: 'BEGIN',

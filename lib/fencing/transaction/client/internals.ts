@@ -1,11 +1,21 @@
+import { ContextSlot } from '../../../core/async-context/context-slot.js';
+import { getFindings } from '../../../core/diagnostics/strict-mode.js';
 import { warnOnce } from '../../../core/warnings/warn.js';
 
 /** The consequence of a connection that the monitor cannot watch. */
 export const UNWATCHED =
   'a statement such as COMMIT, or a query that is not awaited, can write outside the transaction';
 
+const inspectedClient = new ContextSlot<object>();
+
+/** Records each member that {@link checkInternals} misses during `work` as a finding of `client`, for `strict` to refuse. */
+export function recordMissingInternals<T>(client: object, work: () => T): T {
+  return inspectedClient.run(client, work);
+}
+
 /**
- * Checks the private members of a library that protect the application's data, and warns once if one is missing.
+ * Checks the private members of a library that protect the application's data, and warns once if one is missing. It never
+ * throws, because its caller may be in the middle of a change.
  *
  * @param paths Paths from `root`, such as `'session.client'`.
  * @param consequence What can go wrong without them, as a clause.
@@ -14,11 +24,12 @@ export const UNWATCHED =
 export function checkInternals(library: string, root: unknown, paths: readonly string[], consequence: string): boolean {
   const missing = paths.find((path) => !hasPath(root, path.split('.')));
   if (missing === undefined) return true;
-  warnOnce(
-    'fencing-missing-internal',
+  const message =
     `This version of ${library} has no \`${missing}\`, which fenced transactions rely on. This is unsafe: ${consequence}. ` +
-      `Upgrade nestjs-locked, or use a version of ${library} that its manual lists as tested.`,
-  );
+    `Upgrade nestjs-locked, or use a version of ${library} that its manual lists as tested.`;
+  const client = inspectedClient.getStore();
+  if (client) getFindings(client).set('fencing-missing-internal', message);
+  warnOnce('fencing-missing-internal', message);
   return false;
 }
 

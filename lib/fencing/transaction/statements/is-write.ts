@@ -1,5 +1,6 @@
 const LEADING_COMMENTS = /^(?:\s+|\/\*.*?\*\/|(?:--|#)[^\n]*)*/s;
-const WRITE = /^(?:INSERT|UPDATE|DELETE|REPLACE|MERGE|TRUNCATE)\b/i;
+const WRITE =
+  /^(?:INSERT|UPDATE|DELETE|REPLACE|MERGE|TRUNCATE|LOAD\s+(?:DATA|XML)|COPY\s+[^\s(]+\s*(?:\([^)]*\)\s*)?FROM)\b/i;
 /** A part of a WITH query starts after a parenthesis, unlike FOR UPDATE. */
 const WRITING_PART = /[()]\s*(?:INSERT|UPDATE|DELETE|MERGE)\s/i;
 

@@ -6,6 +6,7 @@ import type { AnyTransactionClient } from 'nestjs-locked/fencing';
 import type { useBank } from '../../../support/fencing/bank.fixture.js';
 import { Gate } from '../../../support/gate.js';
 import { boot } from '../../../support/nest/application.js';
+import { refusalOf } from '../../../support/refusal-of.js';
 
 export const DECLINED = new Error('declined');
 export const UNCHANGED = [100, 100, 100];
@@ -166,18 +167,25 @@ export function describeJoining(
     expect(await refresh()).toBe(100);
   });
 
-  it('makes concurrent nested transactions part of the fenced one, in turn or with a warning', async () => {
+  it('runs concurrent nested transactions in turn, or refuses them', async () => {
     const log: number[] = [];
     const nest = (id: number) =>
       client().nest((addInside) => (log.push(id), addInside(id).then(() => (log.push(id), id))));
     await rollBack(() => nest(1).then(() => nest(1)));
     expect(warnings).toEqual([]);
-    expect(await run(() => Promise.all([nest(2), nest(3)]))).toEqual([2, 3]);
-    expect(await bank.balances()).toEqual([100, 101, 101]);
-    // A pool cannot tell a sibling from a child.
-    const takesTurns = '$transaction' in client().transactions.client;
-    const overlap = [expect.stringMatching(/ran two nested transactions.*unsafe/)];
-    expect([log.slice(4), warnings]).toEqual(takesTurns ? [[2, 2, 3, 3], []] : [[2, 3, 2, 3], overlap]);
+    const call = run(() => Promise.allSettled([nest(2), nest(3)]));
+
+    if ('$transaction' in client().transactions.client) {
+      await call;
+      expect([log.slice(4), await bank.balances()]).toEqual([
+        [2, 2, 3, 3],
+        [100, 101, 101],
+      ]);
+    } else {
+      // A pool cannot tell a sibling from a child.
+      await expect(call).rejects.toMatchObject(refusalOf('fencing-overlapping-parts'));
+      expect([log.slice(4), await bank.balances()]).toEqual([[2, 2], UNCHANGED]);
+    }
   });
 
   it('fails the call if a nested transaction fails, even if the method catches the error', async () => {

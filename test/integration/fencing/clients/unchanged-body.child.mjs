@@ -105,6 +105,7 @@ const app = await NestFactory.createApplicationContext(root, { logger: ['error']
 const { insert, list, nest } = await use(app);
 
 const declined = new Error('declined');
+const assertRefused = (error) => error.message.includes('outside its fenced transaction') || Promise.reject(error);
 const rollBack = (key, work) =>
   app
     .get(Service)
@@ -112,7 +113,8 @@ const rollBack = (key, work) =>
     .catch((error) => error === declined || Promise.reject(error));
 
 await rollBack('key', () => detached(() => insert('detached')));
-await rollBack('key', () => nest(() => insert('inner')));
+// An inner transaction that does not join is refused.
+await rollBack('key', () => nest(() => insert('inner')).catch(assertRefused));
 // A call that wrote in another's transaction would get the wrong outcome.
 await Promise.all(
   Array.from({ length: 30 }, (_, i) => [

@@ -12,6 +12,7 @@ import { BATCH_RULES, POSTGRES_BATCH_RULES, SQL_BATCH_RULES } from './batch.rule
 import { COMMIT_RULES } from './commit.rules.js';
 import { EXCEPTIONS } from './exceptions.js';
 import { FENCE_RULES } from './fence.rules.js';
+import { INJECTED_RULES } from './injected.rules.js';
 import { CALL_RULES, METHOD_RULES } from './method.rules.js';
 import { MYSQL_RULES } from './mysql.rules.js';
 import { PART_RULES } from './part.rules.js';
@@ -51,8 +52,9 @@ export function describeFencedTransaction(subject: AnySubject): void {
       );
     } else describeRules<TestClient, TestDatabase>(subject, 1, rules);
     // These depend little on the server, and the quick run has them for the same clients on PostgreSQL.
-    if (IS_FULL_RUN || subject.database.engine !== 'mariadb')
-      describeRules<TestClient, TestDatabase>(subject, 4, { ...METHOD_RULES, ...PART_RULES, ...BATCH_CONTEXT_RULES });
+    const hasCallRules = IS_FULL_RUN || subject.database.engine !== 'mariadb';
+    const ofCalls = hasCallRules ? { ...METHOD_RULES, ...PART_RULES, ...BATCH_CONTEXT_RULES } : {};
+    describeRules<TestClient, TestDatabase>(subject, 4, { ...INJECTED_RULES, ...ofCalls });
   });
 }
 

@@ -12,7 +12,8 @@ import {
 } from './batch.rules.js';
 import type { COMMIT_RULES } from './commit.rules.js';
 import type { FENCE_RULES } from './fence.rules.js';
-import { type CALL_RULES, defineService, callWithoutUse, METHOD_RULES } from './method.rules.js';
+import { INJECTED_RULES } from './injected.rules.js';
+import { type CALL_RULES, defineService, METHOD_RULES } from './method.rules.js';
 import { type MYSQL_RULES, writeAroundTruncate } from './mysql.rules.js';
 import { PART_RULES, watchRead } from './part.rules.js';
 import { type Context, decline, DECLINED, ignoreErrors, type SqlContext, UNCHANGED, type Work } from './rule.js';
@@ -23,6 +24,7 @@ type Title = keyof (typeof COMMIT_RULES &
   typeof BATCH_CONTEXT_RULES &
   typeof POSTGRES_BATCH_RULES &
   typeof FENCE_RULES &
+  typeof INJECTED_RULES &
   typeof METHOD_RULES &
   typeof PART_RULES &
   typeof CALL_RULES &
@@ -89,7 +91,13 @@ export const EXCEPTIONS: readonly Exception[] = [
     },
   },
   {
-    rules: Object.keys({ ...METHOD_RULES, ...PART_RULES, ...BATCH_RULES, ...BATCH_CONTEXT_RULES }) as Title[],
+    rules: Object.keys({
+      ...INJECTED_RULES,
+      ...METHOD_RULES,
+      ...PART_RULES,
+      ...BATCH_RULES,
+      ...BATCH_CONTEXT_RULES,
+    }) as Title[],
     clients: /^the MongoDB driver/,
     instead: 'does not start with `transaction: true`, which needs Mongoose',
     check: ({ start }) => expect(start(defineService())).rejects.toThrow(/`transactions` option/),
@@ -190,16 +198,6 @@ export const EXCEPTIONS: readonly Exception[] = [
     instead: "keeps the server's timeouts without `mysqlIdleTimeout`",
     async check(context: SqlContext) {
       expect(await context.run((tx) => readSettings(context, tx))).toMatch(/^28800s 50s/);
-    },
-  },
-  // The pages of these clients let a method query on the injected client, or warn at the first write on it.
-  {
-    rules: ['warns about a method only if it never uses its transaction'],
-    clients: /^TypeORM|MikroORM|nestjs-cls|transactionAsyncLocalStorage|Prisma and joinTransactions/,
-    instead: 'does not warn',
-    async check(context) {
-      await callWithoutUse(context);
-      expect(context.takeWarnings()).toEqual([]);
     },
   },
   // The header of lib/fencing/transaction/scope/turns.ts

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { Locked } from 'nestjs-locked';
 import { createLocker } from '../leases.fixture.js';
-import { type Context, decline, DECLINED, ignoreErrors, type Rules, UNCHANGED } from './rule.js';
+import { decline, DECLINED, ignoreErrors, type Rules, UNCHANGED } from './rule.js';
 
 let count = 0;
 
@@ -23,15 +23,6 @@ export function defineService() {
     }
   }
   return Service;
-}
-
-/** Calls two methods ten times each. Only `inner` uses its transaction, in its last call. */
-export async function callWithoutUse({ client, start }: Context): Promise<void> {
-  const service = await start(defineService());
-  for (let call = 1; call <= 10; call++) {
-    await service.outer(() => undefined);
-    await service.inner('a', () => call === 10 && client.read(1));
-  }
 }
 
 /** Methods with `transaction: true`, and the calls inside them. */
@@ -61,12 +52,6 @@ export const METHOD_RULES = {
     });
     expect(await database.balances()).toEqual([0, 0, 0]);
     await inner;
-  },
-
-  'warns about a method only if it never uses its transaction': async (context) => {
-    await callWithoutUse(context);
-    const unused = /^NESTJS_LOCKED_FENCING Service\d+\.outer.* without using.*unsafe.*currentTransaction/;
-    expect(context.takeWarnings()).toEqual([expect.stringMatching(unused)]);
   },
 } satisfies Rules;
 

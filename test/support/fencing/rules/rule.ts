@@ -33,6 +33,8 @@ export interface TestClient {
   /** `read` and `write` find the transaction as a service would. MikroORM writes only when it flushes. */
   read(id: number): Promise<unknown>;
   write(id: number, balance: number): Promise<unknown>;
+  /** Writes on the injected client, without asking for the transaction. Omit it if `write` does that. */
+  readonly writeInjected?: TestClient['write'] | undefined;
   /** Inserts an account with a balance of 0 on `tx`, immediately. */
   insert(tx: object, id: number): Promise<unknown>;
   /** Returns each way in which a callback could end its transaction. */

@@ -83,7 +83,7 @@ export function registeredClient(name: string, database: SqlDatabase): Subject<S
     name,
     database,
     async open(poolSize) {
-      const { transactions, read, write, query, close } = await openClient(name, database.url, poolSize);
+      const { transactions, read, write, writeInjected, query, close } = await openClient(name, database.url, poolSize);
       const withText = operateWithSql(async (tx, sql) => await transactions.query(tx, sql));
       let canEndItself = false;
       await transactions.transaction(async (tx) => (canEndItself = hasMethods(tx, 'commit', 'rollback')));
@@ -100,6 +100,7 @@ export function registeredClient(name: string, database: SqlDatabase): Subject<S
         },
         read,
         write,
+        writeInjected,
         close,
       };
     },

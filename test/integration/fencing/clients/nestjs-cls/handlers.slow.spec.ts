@@ -8,6 +8,7 @@ import { allowRequireOfNest, listClients, useBank } from '../../../../support/fe
 import { type OpenClient, openClient } from '../../../../support/fencing/open-client.mjs';
 import { Gate } from '../../../../support/gate.js';
 import { boot } from '../../../../support/nest/application.js';
+import { refusalOf } from '../../../../support/refusal-of.js';
 
 // The handler on another key starts while a fenced transaction is open.
 allowWarnings(/acquires its lock inside a transaction/);
@@ -164,21 +165,24 @@ describe.each(listClients('postgres').filter((name) => name.includes('cls')))('a
   });
 
   if (name.includes('Drizzle')) {
-    it('warns if a failed method still uses txHost.tx, unless it does so in detached()', async () => {
-      const gates = [new Gate(), new Gate()] as const;
+    it('refuses a write of a failed method through txHost.tx, but neither a read nor a write in detached()', async () => {
+      const gate = new Gate();
       const tasks: Promise<unknown>[] = [];
       const publishing = service.fenced(() => {
-        tasks.push(detached(() => gates[0].pass().then(() => client.read(1))));
-        tasks.push(gates[1].pass().then(() => client.read(1)));
+        tasks.push(gate.pass().then(() => client.write(1, 0)));
+        tasks.push(gate.pass().then(() => client.read(1)));
+        tasks.push(detached(() => gate.pass().then(() => client.write(2, 0))));
         return Promise.reject(new Error('declined'));
       });
       await expect(publishing).rejects.toThrow('declined');
-      for (const [i, gate] of gates.entries()) {
-        expect(warnings).toEqual([]);
-        gate.open();
-        await tasks[i];
-      }
-      expect(warnings).toEqual([expect.stringContaining('txHost.tx was used after')]);
+
+      gate.open();
+      expect(await Promise.allSettled(tasks)).toMatchObject([
+        { reason: { cause: refusalOf('fencing-write-after-rollback') } },
+        { value: 100 },
+        { status: 'fulfilled' },
+      ]);
+      expect([await bank.balances(), warnings]).toEqual([[100, 0, 100], []]);
     });
   }
 });

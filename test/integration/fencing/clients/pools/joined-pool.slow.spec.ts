@@ -112,14 +112,14 @@ describe('a joined pool', () => {
     expect(await bank.balances()).toEqual([102, 102, 102]);
   });
 
-  it('supports a spy, and does not change the original pool', async () => {
+  it('supports a spy, and refuses a write on the original pool', async () => {
     const spy = jest.spyOn(pool, 'query');
     await rollBack(() => pool.query(ADD, [1]));
     await pool.query(ADD, [2]);
     expect(spy).toHaveBeenCalledTimes(2);
     spy.mockRestore();
-    await rollBack(() => Promise.all([pool.query(ADD, [1]), original.query(ADD, [3])]));
-    expect(await bank.balances()).toEqual([100, 101, 101]);
+    await expect(run(() => original.query(ADD, [3]))).rejects.toThrow('Use only the pool that joinTransactions');
+    expect(await bank.balances()).toEqual([100, 101, 100]);
     expect(joinTransactions(pool)).toBe(pool);
   });
 

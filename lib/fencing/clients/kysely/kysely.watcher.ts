@@ -1,0 +1,55 @@
+// Checks the queries of Kysely for writes outside a fenced transaction. Each transaction and each plugin has an executor
+// of its own, so only their prototype reaches them all. The executors of one instance share its `adapter`.
+
+import { getCaller } from '../../../core/async-context/current-caller.js';
+import { addInterceptor, intercept, type Method } from '../../../core/util/intercept.js';
+import { checkInternals } from '../../transaction/client/internals.js';
+import type { Methods } from '../../transaction/client/transaction-client.js';
+import { isFencedConnection, type StatementMonitor } from '../../transaction/statements/statement.monitor.js';
+import { checkOutsideWrite, guardSource } from '../outside-write.check.js';
+
+interface Executor {
+  readonly adapter: object;
+}
+
+const watchedConnections = new WeakSet<object>();
+
+/** Returns the executor of the instance, unless it lacks a member that the check needs. */
+export function findExecutor(db: unknown): Executor | undefined {
+  const consequence = 'a write outside the transaction is not refused';
+  if (!checkInternals('Kysely', db, ['getExecutor'], consequence)) return undefined;
+  const executor = (db as Methods<'getExecutor', Executor>).getExecutor();
+  return checkInternals('Kysely', executor, ['adapter', 'provideConnection'], consequence) ? executor : undefined;
+}
+
+export function guardKysely(db: unknown, monitor: StatementMonitor, advice: string): void {
+  const executor = findExecutor(db);
+  if (!executor || !monitor.seesStatements) return;
+  intercept(Object.getPrototypeOf(executor) as object, 'provideConnection', provideWatched);
+  guardSource(monitor, executor.adapter, advice);
+}
+
+function provideWatched(args: unknown[], provide: Method, self: unknown): unknown {
+  if (!getCaller()) return provide(...args);
+  const [use, ...rest] = args;
+
+  const useWatched = (connection: object): unknown => {
+    watchConnection((self as Executor).adapter, connection);
+    return (use as Method)(connection);
+  };
+
+  return provide(useWatched, ...rest);
+}
+
+function watchConnection(adapter: object, connection: object): void {
+  if (watchedConnections.has(connection) || isFencedConnection(connection)) return;
+  watchedConnections.add(connection);
+
+  // Kysely calls both methods inside async functions.
+  for (const name of ['executeQuery', 'streamQuery']) {
+    addInterceptor(connection, name, (args, send) => {
+      checkOutsideWrite(adapter, connection, args[0]);
+      return send(...args);
+    });
+  }
+}
