@@ -17,7 +17,7 @@ import { bindSlots } from '../../../core/async-context/context-slot.js';
 import { ignoreErrors } from '../../../core/util/ignore-errors.js';
 import type { Method } from '../../../core/util/intercept.js';
 import type { FencedScope } from '../joined.client.js';
-import { findOwnScope } from './joined.registry.js';
+import { findJoinedInstance, findOwnScope } from './joined.registry.js';
 import { getTransaction, type PrismaTransaction, type StartQuery } from './prisma.internals.js';
 
 /** Intercepts `_createPrismaPromise()` of the client `root`. */
@@ -46,7 +46,7 @@ export function buildQuery(root: object, [start, ...rest]: [StartQuery, ...unkno
 
 /** Returns the transaction for a query of the calling code, or `undefined` if `scope` does not accept it. */
 function tryToJoin(scope: FencedScope<object> | undefined): PrismaTransaction | undefined {
-  if (!scope) return undefined;
+  if (!scope || !findJoinedInstance(scope.client)?.joins) return undefined;
   // Building a query must not throw. If the unit refuses the query, sendRequest() throws that error.
   const isAccepted = ignoreErrors(() => scope.unit.acceptsQueries()) ?? false;
   return isAccepted ? { ...getTransaction(scope.tx), joined: scope } : undefined;

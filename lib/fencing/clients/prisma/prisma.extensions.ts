@@ -9,7 +9,7 @@ import { warn } from '../../../core/warnings/warn.js';
 import { intercept } from '../../../core/util/intercept.js';
 import { clientScopes } from '../../transaction/scope/current-transaction.js';
 import { refuseIfStrict } from '../../transaction/scope/query.checks.js';
-import { getRoot, type PrismaInternals, type Request } from './prisma.internals.js';
+import { getRoot, getTransaction, type PrismaInternals, type Request } from './prisma.internals.js';
 
 const OWN_TRANSACTION =
   'A Prisma extension has started its own transaction for a query of another one. This is unsafe: such writes are ' +
@@ -29,8 +29,9 @@ export function watchExtensions({ _originalClient: root, _extensions: extensions
     return transaction?.kind === 'itx' ? isHandlingQuery.run(true, request, ...args) : request(...args);
   });
   let hasWarned = false;
-  intercept(root, '$transaction', (args, begin) => {
-    if (!isHandlingQuery.getStore()) return begin(...args);
+  intercept(root, '$transaction', (args, begin, client) => {
+    // joined.extensions.ts decides about a transaction that joins.
+    if (!isHandlingQuery.getStore() || getTransaction(client)?.joined) return begin(...args);
     return (async () => {
       const scope = clientScopes.find(({ client }) => getRoot(client) === root);
 

@@ -1,6 +1,7 @@
 // The private members of Prisma that this folder uses, and how to find the root and the transaction of a client.
 
 import type { Method } from '../../../core/util/intercept.js';
+import { isObject } from '../../../core/util/is-object.js';
 import type { FencedScope } from '../joined.client.js';
 
 /** The end of an error message that has named a missing member. */
@@ -12,7 +13,7 @@ export interface PrismaTransaction {
   readonly kind?: string;
   /** A savepoint has the ID of its transaction. */
   readonly id?: unknown;
-  /** Added by this package, and only if the query has joined a fenced transaction through `joinTransactions()`. */
+  /** Added by this package, and only if the query has joined a fenced transaction. */
   readonly joined?: JoinedScope;
 }
 
@@ -51,6 +52,17 @@ export interface PrismaInternals {
 
 export function getRoot(client: unknown): PrismaInternals {
   return (client as PrismaInternals)._originalClient;
+}
+
+/** Returns the last object in the prototype chain of the client's root that defines this method. A mock may have none. */
+export function findPrismaPrototype(client: unknown, method: string): object | undefined {
+  let owner: object | undefined;
+
+  for (let object: unknown = getRoot(client); isObject(object); object = Object.getPrototypeOf(object)) {
+    if (Object.hasOwn(object, method)) owner = object;
+  }
+
+  return owner;
 }
 
 export function isRawQuery({ action }: Request): boolean {

@@ -13,6 +13,7 @@ import { watchRequests } from './prisma.requests.js';
 const INTERNALS = [
   '_requestHandler.dataloader.request',
   '_originalClient._request',
+  '_originalClient._createItxClient',
   '_extensions.isEmpty',
   '_createPrismaPromise',
   '_engine.transaction',

@@ -1,11 +1,10 @@
 import { Injectable, type OnModuleInit } from '@nestjs/common';
 import { PrismaPg } from '@prisma/adapter-pg';
-import { joinTransactions } from 'nestjs-locked/fencing';
 import { POOL_OPTIONS } from '../run.js';
 import { PrismaClient } from './generated/client.js';
 
 @Injectable()
-export class PrismaService extends joinTransactions(PrismaClient) implements OnModuleInit {
+export class PrismaService extends PrismaClient implements OnModuleInit {
   isConnected = false;
 
   constructor() {

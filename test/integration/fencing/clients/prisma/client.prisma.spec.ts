@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { jest } from '@jest/globals';
+import { detached } from '../../../../../lib/core/index.js';
 import { fencedTransaction, prismaTransactions } from '../../../../../lib/fencing/index.js';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
 import { withSql } from '../../../../support/clients/with-sql.js';
@@ -70,13 +71,12 @@ describe.each(['Prisma', 'Prisma 6'])('%s with row-level security', (name) => {
       'an interactive transaction',
       ({ args }) => prisma.$transaction((tx) => tx.$queryRawUnsafe(SET_TENANT).then(() => tx.account.updateMany(args))),
     ],
-  ])('warns once about an extension that moves each query to %s', async (_, extension) => {
+  ])('refuses an extension that moves each query to %s', async (_, extension) => {
     const on = extend(extension);
     await (on.client as Prisma).account.updateMany({ data: { balance: 1 } });
-    expect(warnings).toEqual([]);
-    const locker = createLocker({ strict: false });
-    for (const key of ['a', 'b']) await run((tx) => tx.account.updateMany(EMPTY), { key, on, locker });
-    expect(warnings).toEqual([expect.stringMatching(/^NESTJS_LOCKED_FENCING A Prisma extension.*unsafe.*set_config/)]);
+    const call = run((tx) => tx.account.updateMany(EMPTY), { on });
+    await expect(call).rejects.toThrow(/A Prisma extension.*set_config/);
+    expect([await bank.balances(), warnings]).toEqual([[1, 100, 100], []]);
   });
 
   it('applies and rolls back the form that the manual shows, also with another extension', async () => {
@@ -111,7 +111,7 @@ describe.each([
       await client.write(id, 1);
       if (++started === POOL_SIZE) onFull();
       await full;
-      await prisma.account.findMany();
+      await detached(async () => await prisma.account.findMany());
       await client.write(id, 0);
     };
     const calls = [1, 2, 3].map((id) => run((tx) => mistake(() => readOutside(id), tx), { key: `key:${id}` }));

@@ -15,6 +15,8 @@ import {
   type PrismaClass,
   rollBack,
   run,
+  SETUPS,
+  unwrapped,
   usePrisma,
   VERSIONS,
 } from './joined.fixture.js';
@@ -115,17 +117,21 @@ const SHAPES: Record<string, Shape> = {
 
 const bank = useBank('postgres');
 
-describe.each(VERSIONS)('joined Prisma %i', (_, folder) => {
+describe.each(SETUPS)('a service that extends $name', ({ folder, isWrapped }) => {
   const open = usePrisma(folder, bank);
 
   it.each(Object.entries(SHAPES))('joins with %s, which also works outside a transaction', async (_, shape) => {
-    const service = await open(shape);
+    const service = await open(shape, isWrapped ? joinTransactions : unwrapped);
     await rollBack(service, () => service.write());
     expect(await bank.balances()).toEqual(UNCHANGED);
     await run(service, () => service.write());
     await service.write();
     expect(await bank.balances()).toEqual([120, 100, 100]);
   });
+});
+
+describe.each(VERSIONS)('joined Prisma %i', (_, folder) => {
+  const open = usePrisma(folder, bank);
 
   it("joins a hook that uses the base client if a queue runs the query of a nested transaction's tx", async () => {
     const prisma = await open();
@@ -141,7 +147,7 @@ describe.each(VERSIONS)('joined Prisma %i', (_, folder) => {
   });
 
   it('prefers a model to a getter of that name, as Prisma does', async () => {
-    for (const join of [joinTransactions, (Base: PrismaClass) => Base])
+    for (const join of [joinTransactions, unwrapped])
       await add(await open(SHAPES['a getter named like a model'], join));
     expect(await bank.balances()).toEqual([102, 100, 100]);
   });

@@ -1,10 +1,13 @@
 import { jest } from '@jest/globals';
 import { createObserveModule } from '@nestjs/observe';
+import { detached } from 'nestjs-locked';
 import { currentTransaction, fencedTransaction, joinTransactions, prismaTransactions } from 'nestjs-locked/fencing';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
 import { useBank } from '../../../../support/fencing/bank.fixture.js';
 import { importTool } from '../../../../support/fencing/open-client.mjs';
+import { refusalOf } from '../../../../support/refusal-of.js';
 import { DECLINED, describeJoining, UNCHANGED } from '../describe-joining.js';
+import { SETUPS } from './joined.fixture.js';
 
 type Query = Promise<{ balance: number }> & { orders(): Promise<unknown> };
 type Model = Record<'update' | 'create' | 'findUnique' | 'deposit', (args: object) => Query>;
@@ -22,8 +25,8 @@ interface Prisma {
 
 const increment = (id: number) => ({ where: { id }, data: { balance: { increment: 1 } } });
 
-function defineService(PrismaClient: new () => Prisma) {
-  return class PrismaService extends joinTransactions(PrismaClient) {
+function defineService(PrismaClient: new () => Prisma, isWrapped: boolean) {
+  return class PrismaService extends (isWrapped ? joinTransactions(PrismaClient) : PrismaClient) {
     readonly #id = 1;
     readonly saved = this.account;
     readonly addInArrow = () => this.account.update(increment(this.#id));
@@ -46,10 +49,7 @@ const bank = useBank('postgres', { orders: 'CREATE TABLE orders (id int PRIMARY 
 const otherBank = useBank('postgres');
 const warnings = captureWarnings();
 
-describe.each([
-  [7, 'prisma'],
-  [6, 'prisma-6'],
-])('a service that extends joinTransactions(PrismaClient) of Prisma %i', (_, folder) => {
+describe.each(SETUPS)('a registered service that extends $name', ({ folder, isWrapped }) => {
   let Service: ReturnType<typeof defineService> | undefined;
   let prisma: InstanceType<NonNullable<typeof Service>>;
   const opened: Prisma[] = [];
@@ -57,9 +57,17 @@ describe.each([
 
   async function open(url: string): Promise<typeof prisma> {
     const tools = (await importTool(`${folder}/open-prisma.mjs`)) as {
-      openPrisma(url: string, size: number, extend: typeof defineService): Promise<typeof prisma>;
+      openPrisma(
+        url: string,
+        size: number,
+        extend: (PrismaClient: new () => Prisma) => unknown,
+      ): Promise<typeof prisma>;
     };
-    const client = await tools.openPrisma(url, 4, (PrismaClient) => (Service ??= defineService(PrismaClient)));
+    const client = await tools.openPrisma(
+      url,
+      4,
+      (PrismaClient) => (Service ??= defineService(PrismaClient, isWrapped)),
+    );
     opened.push(client);
     await client.$queryRawUnsafe('SELECT 1');
     return client;
@@ -81,6 +89,9 @@ describe.each([
         ...(isSerializable && { isolationLevel: 'Serializable' }),
       }),
   }));
+  // Prisma lists the getter `self` among the properties to copy, which needs a setter.
+  const copyOf = (client: Prisma): Prisma =>
+    Object.assign(Object.create(Service!.prototype, { self: { writable: true } }) as object, client);
   const runOn = (client: Prisma, work: () => Promise<unknown>) =>
     locks().using('key', (lease) => fencedTransaction(prismaTransactions(client), lease, work));
 
@@ -88,7 +99,8 @@ describe.each([
     ['a model in a field', () => prisma.saved.update(increment(1))],
     ['its own method', () => prisma.addInMethod()],
     ['its own arrow function', () => prisma.addInArrow()],
-    ['its own getter', () => add(1, prisma.self)],
+    // In a getter of its own class, Prisma has no models.
+    ['its own getter', () => add(1, isWrapped ? prisma.self : prisma)],
     ['a call on super', () => prisma.addWithSuper()],
     ['a fluent call', () => add(1).orders()],
     ['raw SQL', () => prisma.$executeRaw`UPDATE accounts SET balance = balance + 1 WHERE id = ${1}`],
@@ -169,10 +181,7 @@ describe.each([
 
   it.each<[string, () => unknown]>([
     ['the Proxy of @nestjs/observe', () => createObserveModule().ObserveInstrument!.instanceDecorator(prisma)],
-    [
-      'a copy, as NestJS makes for forwardRef()',
-      () => Object.assign(Object.create(Service!.prototype) as object, prisma),
-    ],
+    ['a copy, as NestJS makes for forwardRef()', () => copyOf(prisma)],
   ])('joins if the provider is %s', async (_, provide) => {
     const injected = provide() as Prisma;
     const write = async () => {
@@ -193,16 +202,23 @@ describe.each([
     expect(warnings).toEqual([]);
   });
 
-  it('warns about a write through an unregistered second instance', async () => {
+  it.each<[string, (second: Prisma) => Promise<unknown>]>([
+    ['through an unregistered second instance', (second) => add(1, second)],
+    ['in a transaction of such an instance', (second) => second.$extends({}).$transaction((tx) => add(1, tx))],
+  ])('refuses a write %s, except in detached()', async (_, write) => {
     const second = await open(bank.url);
-    await run(() => add(1, second));
-    expect(warnings).toEqual([expect.stringContaining('a second instance')]);
+    const call = run(() => write(second).catch(() => add(2)));
+    await expect(call).rejects.toMatchObject(refusalOf('fencing-second-instance'));
+    expect(await bank.balances()).toEqual(UNCHANGED);
+    await rollBack(() => detached(async () => await write(second)));
+    expect(await bank.balances()).toEqual([101, 100, 100]);
   });
 
-  it('warns about a write in a transaction of such an instance', async () => {
-    const second = await open(bank.url);
-    await run(() => second.$extends({}).$transaction((tx) => add(1, tx)));
-    expect(warnings).toEqual([expect.stringContaining('a second instance')]);
+  it('joins if the copy for forwardRef() is made before the registration', async () => {
+    const copy = copyOf(await open(bank.url));
+    const write = () => copy.$executeRaw`UPDATE accounts SET balance = 0`.then(() => Promise.reject(DECLINED));
+    await expect(runOn(copy, write)).rejects.toBe(DECLINED);
+    expect(await bank.balances()).toEqual(UNCHANGED);
   });
 
   it('refuses an instance in place of the class', () => {

@@ -2,10 +2,9 @@
 import { AsyncResource } from 'node:async_hooks';
 import { setImmediate } from 'node:timers/promises';
 import { detached } from 'nestjs-locked';
-import { currentTransaction, fencedTransaction, prismaTransactions } from 'nestjs-locked/fencing';
-import { captureWarnings } from '../../../../support/capture-warnings.js';
+import { currentTransaction } from 'nestjs-locked/fencing';
 import { useBank } from '../../../../support/fencing/bank.fixture.js';
-import { createLocker } from '../../../../support/fencing/leases.fixture.js';
+import { refusalOf } from '../../../../support/refusal-of.js';
 import { DECLINED, UNCHANGED } from '../describe-joining.js';
 import {
   add,
@@ -15,6 +14,7 @@ import {
   type Prisma,
   rollBack,
   run,
+  unwrapped,
   usePrisma,
   VERSIONS,
 } from './joined.fixture.js';
@@ -170,18 +170,21 @@ describe.each(VERSIONS)('joined Prisma %i', (version, folder) => {
   });
 
   describe('a setting in a nested transaction of the registered client', () => {
-    const warnings = captureWarnings();
-    const bypass = () => prisma.$transaction([prisma.$queryRawUnsafe(BYPASS)]);
+    const bypassOn = (client: Prisma) => client.$transaction([client.$queryRawUnsafe(BYPASS)]);
+    const refusal = refusalOf('fencing-prisma-setting');
 
-    it('warns only if the method of an extension may have made it', async () => {
-      await run(prisma, bypass);
-      expect(warnings).toEqual([]);
-      const extended = prisma.$extends({ model: { account: { update: bypass } } });
-      const method = `Orders.count${version}`;
-      await createLocker().using('key', { method }, (lease) =>
-        fencedTransaction(prismaTransactions(prisma), lease, async () => await add(extended)),
-      );
-      expect(warnings).toEqual([expect.stringMatching(/Orders.count\d changed a setting.*unsafe/)]);
+    it('is refused only if the method of an extension may have made it', async () => {
+      await run(prisma, () => bypassOn(prisma));
+      const extended = prisma.$extends({ model: { account: { update: () => bypassOn(prisma) } } });
+      await expect(run(prisma, () => add(extended))).rejects.toMatchObject(refusal);
+    });
+
+    it('is refused without joinTransactions(), because an extension may precede the registration', async () => {
+      const plain = await open(undefined, unwrapped);
+      const extended = plain.$extends({ model: { account: { update: () => bypassOn(plain) } } });
+      await expect(run(plain, () => add(extended))).rejects.toMatchObject(refusal);
+      await run(plain, () => plain.$queryRawUnsafe(BYPASS).then(() => add(plain)));
+      expect(await bank.balances()).toEqual([101, 100, 100]);
     });
   });
 

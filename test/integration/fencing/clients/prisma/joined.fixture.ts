@@ -28,6 +28,12 @@ export const VERSIONS = [
   [7, 'prisma'],
   [6, 'prisma-6'],
 ] as const;
+export const unwrapped = <Base>(Base: Base): Base => Base;
+/** Each version, both as it is and with `joinTransactions()`. */
+export const SETUPS = VERSIONS.flatMap(([version, folder]) => [
+  { name: `Prisma ${version}`, folder, isWrapped: false },
+  { name: `joinTransactions(PrismaClient) of Prisma ${version}`, folder, isWrapped: true },
+]);
 export const ORDERS = { orders: 'CREATE TABLE orders (id int PRIMARY KEY, owner int)' };
 
 export const add = (on: Prisma, id = 1) => on.account.update({ where: { id }, data: { balance: { increment: 1 } } });
@@ -39,9 +45,7 @@ export const inQueue = AsyncResource.bind(async (task: () => unknown) => await t
 /** Runs a fenced transaction with `registered` as the registered client. */
 export function run<T>(registered: Prisma, work: (tx: Prisma) => PromiseLike<T>): Promise<T> {
   const transactions = prismaTransactions(registered);
-  return createLocker({ strict: true }).using('key', (lease) =>
-    fencedTransaction(transactions, lease, async (tx) => await work(tx)),
-  );
+  return createLocker().using('key', (lease) => fencedTransaction(transactions, lease, async (tx) => await work(tx)));
 }
 
 export async function rollBack(registered: Prisma, work: (tx: Prisma) => PromiseLike<unknown>): Promise<void> {

@@ -1,4 +1,4 @@
-import { fencedTransaction, joinTransactions, prismaTransactions } from 'nestjs-locked/fencing';
+import { fencedTransaction, prismaTransactions } from 'nestjs-locked/fencing';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
 import { useBank } from '../../../../support/fencing/bank.fixture.js';
 import { createLocker } from '../../../../support/fencing/leases.fixture.js';
@@ -24,30 +24,21 @@ const run = (strict: boolean, work: (tx: Prisma) => Promise<unknown>, on = prism
     fencedTransaction(prismaTransactions(on), lease, work),
   );
 
-async function open(extend?: unknown): Promise<void> {
+beforeEach(async () => {
   const tools = (await importTool('prisma/open-prisma.mjs')) as { openPrisma(...args: unknown[]): Promise<Prisma> };
-  prisma = await tools.openPrisma(bank.url, 3, extend);
-}
-
+  prisma = await tools.openPrisma(bank.url, 3);
+});
 afterEach(() => prisma.$disconnect());
 
-it("strict refuses an extension's own transaction every time, also after the client has warned", async () => {
-  await open();
+it("refuses an extension's own transaction, also without strict", async () => {
   const update = ({ args, query }: { args: object; query: (args: object) => unknown }) =>
     prisma.$transaction([query(args)]);
   const extended = prisma.$extends({ query: { account: { update } } });
-  await run(false, add, extended);
-  for (let i = 0; i < 2; i++)
-    await expect(run(true, (tx) => caught(add(tx)), extended)).rejects.toMatchObject(
-      refusalOf('fencing-prisma-extension'),
-    );
-  expect(await bank.balances()).toEqual([101, 100, 100]);
-  expect(warnings).toEqual([expect.stringContaining('A Prisma extension')]);
+  await expect(run(false, (tx) => caught(add(tx)), extended)).rejects.toThrow(/A Prisma extension.*set_config/);
+  expect(await bank.balances()).toEqual([100, 100, 100]);
 });
 
-describe('strict with joinTransactions(PrismaClient)', () => {
-  beforeEach(() => open(joinTransactions));
-
+describe('strict with a registered PrismaClient', () => {
   async function afterRollback(strict: boolean, task: () => Promise<unknown>): Promise<unknown> {
     let late: unknown;
     const call: Promise<unknown> = caught(
