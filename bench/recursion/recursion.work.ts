@@ -42,7 +42,7 @@ export async function measureRecursion(options: RecursionOptions): Promise<Metri
   @Module({
     imports: [
       TypeOrmModule.forRoot({ type: 'postgres', url: options.url, entities: [Item] }),
-      LockModule.forRoot({ backend: 'memory:', joinRepositories: true }),
+      LockModule.forRoot({ backend: 'memory:' }),
     ],
     providers: [Importer],
   })

@@ -18,9 +18,6 @@ import { SHUTDOWN_TIMEOUT_MS } from './shutdown.js';
       useFactory: (config: ConfigService) => ({
         backend: config.getOrThrow<string>('LOCK_URL'),
         namespace: config.getOrThrow<string>('LOCK_NAMESPACE'),
-        // Injected repositories use the transaction of the locked method that calls them.
-        joinRepositories: true,
-        // An unsafe write or server setting is an error instead of a warning.
         // Lets MySQL end the transaction of a paused process.
         mysqlIdleTimeout: true,
         // Lets running payments finish, including those of the job.

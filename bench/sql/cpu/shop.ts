@@ -53,7 +53,7 @@ async function defineFenced(redisUrl: string): Promise<Definition> {
       return sellItem(this.items, id);
     }
   }
-  return { imports: [LockModule.forRoot({ backend: redisUrl, joinRepositories: true })], ShopService };
+  return { imports: [LockModule.forRoot({ backend: redisUrl })], ShopService };
 }
 
 function defineSetNx(redisUrl: string): Definition {

@@ -16,7 +16,6 @@ import { type Environment, readEnvironment } from './environment.js';
       useFactory: (config: ConfigService<Environment, true>) => ({
         backend: config.getOrThrow<string>('LOCK_URL'),
         namespace: 'shop',
-        joinRepositories: true,
         mysqlIdleTimeout: true,
         lease: config.get<string>('LOCK_LEASE') || undefined,
         instance: config.get<string>('INSTANCE') || undefined,

@@ -50,7 +50,7 @@ Module({
     }),
     TypeOrmModule.forFeature([Mail]),
     ScheduleModule.forRoot(),
-    LockModule.forRoot({ backend: url, lease: '3s', joinRepositories: true, strict: true }),
+    LockModule.forRoot({ backend: url, lease: '3s', strict: true }),
   ],
   providers: [Shop, Outbox, { provide: MailProvider, useValue: provider }],
 })(AppModule);

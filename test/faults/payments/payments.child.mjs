@@ -41,7 +41,6 @@ Module({
     LockModule.forRoot({
       backend: postgres({ url, createTable: true }),
       lease: '3s',
-      joinRepositories: true,
       strict: true,
     }),
   ],

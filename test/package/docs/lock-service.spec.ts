@@ -1,12 +1,11 @@
-// Runs the transactions of "LockService" and "Manual control" on Redis and PostgreSQL. The application has
-// `joinRepositories` and `strict`. lock-a-method.spec.ts runs the other examples of "LockService".
-import { compileFunction } from 'node:vm';
+// Runs the transactions of "LockService" and "Manual control" on Redis and PostgreSQL.
+// lock-a-method.spec.ts runs the other examples of "LockService".
 import type { INestApplication, Type } from '@nestjs/common';
 import { LockService } from 'nestjs-locked';
 import { fencedTransaction } from 'nestjs-locked/typeorm';
 import { DataSource } from 'typeorm';
 import { allowWarnings } from '../../support/allow-warnings.js';
-import { readCodeBlocks, readSection } from '../../support/manual.js';
+import { readCodeBlocks } from '../../support/manual.js';
 import { DatabaseShop } from './database-shop.js';
 
 const IMPORTS = `
@@ -61,22 +60,9 @@ describe('a @Locked method with a key function', () => {
 describe('fencedTransaction() with a write through a repository', () => {
   const write = () => dataSource.getRepository('Item').increment({ id: 1 }, 'stock', 2);
 
-  it("ignores the module's joinRepositories, and says where to set the option", async () => {
-    const call = app.get(LockService).using('item:1', (lease) => fencedTransaction(dataSource, lease, write));
-    await expect(call).rejects.toThrow(/`joinRepositories: true` in the options of fencedTransaction\(\).* LockModule/);
-    expect(await readItems()).toEqual([{ stock: 3 }]);
-  });
-
-  it('commits or rolls back the write with the option in the call', async () => {
-    const section = await readSection('docs/reference/manual-control.md', 'fencedTransaction');
-    const [code] = /fencedTransaction\(dataSource, [^`]+/.exec(section) ?? [];
-    const call = compileFunction(`return ${String(code)}`, ['fencedTransaction', 'dataSource', 'lease', 'callback']);
+  it('commits or rolls back the write', async () => {
     const run = (callback: () => Promise<unknown>) =>
-      app
-        .get(LockService)
-        .using('item:1', (lease): unknown =>
-          Reflect.apply(call, undefined, [fencedTransaction, dataSource, lease, callback]),
-        );
+      app.get(LockService).using('item:1', (lease) => fencedTransaction(dataSource, lease, callback));
 
     await run(write);
     await expect(run(() => write().then(() => Promise.reject(new Error('declined'))))).rejects.toThrow('declined');

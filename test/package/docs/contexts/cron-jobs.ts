@@ -24,5 +24,5 @@ export class SnippetBase {
 export const imports = [
   TypeOrmModule.forRoot(options),
   TypeOrmModule.forFeature([Item]),
-  LockModule.forRoot({ backend: memory(), joinRepositories: true }),
+  LockModule.forRoot({ backend: memory() }),
 ];

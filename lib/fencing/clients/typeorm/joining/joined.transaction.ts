@@ -10,7 +10,7 @@ import { JoinedRunner, type Lender } from './joined.runner.js';
 import { callbackRunners, SavepointStack } from './savepoint.stack.js';
 
 const COMMIT_SUBSCRIBER =
-  'began a nested transaction on a data source with a commit subscriber. With `joinRepositories` it is a savepoint, so a ' +
+  'began a nested transaction on a data source with a commit subscriber. It is a savepoint, so a ' +
   'subscriber that waits for the commit of its query runner never fires. Call afterCommit() in the locked method instead.';
 
 /** A fenced transaction that lends its connection to further query runners. */
@@ -93,7 +93,7 @@ export class JoinedTransaction implements Lender {
     const actual = await readIsolation(runner, this.engine, this.isolation);
     if (isAtLeast(actual, level)) return;
     this.stack.fail(
-      `A nested transaction asked for ${level}, but with \`joinRepositories\` it is a savepoint in a ${actual} transaction. ` +
+      `A nested transaction asked for ${level}, but it is a savepoint in a fenced ${actual} transaction. ` +
         'Remove its isolation level, or set that level on the DataSource or in the `isolation` option of fencedTransaction().',
     );
   }

@@ -3,7 +3,7 @@ import { text } from 'node:stream/consumers';
 import { setImmediate } from 'node:timers/promises';
 import type { DataSource, EntityManager, EntitySubscriberInterface } from 'typeorm';
 import { fencedTransaction } from '../../../../../lib/backends/typeorm/index.js';
-import { currentLease } from '../../../../../lib/core/index.js';
+import { currentLease, detached } from '../../../../../lib/core/index.js';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
 import {
   createLocker,
@@ -23,10 +23,13 @@ describe.each(FIXTURE_ENGINES)('the outcome of a fenced transaction with TypeORM
   let id: number;
 
   /** Sells one unit, and then calls `work`. */
-  const run = <T>(work: (manager: EntityManager) => Promise<T>, locker = createLocker()): Promise<T> =>
+  const run = <T>(work: (manager: EntityManager) => Promise<T>, locker = createLocker(), options = {}): Promise<T> =>
     locker.using(`stock:${id}`, (lease) =>
-      fencedTransaction(dataSource, lease, (manager) => sell(id)(manager).then(() => work(manager))),
+      fencedTransaction(dataSource, lease, options, (manager) => sell(id)(manager).then(() => work(manager))),
     );
+  /** TypeORM then begins its own savepoints, and a query may wait behind a stream. */
+  const runUnjoined = <T>(work: (manager: EntityManager) => Promise<T>) =>
+    run(work, undefined, { joinRepositories: false });
   const subscribe = (subscriber: EntitySubscriberInterface) => dataSource.subscribers.push(subscriber);
 
   beforeAll(async () => {
@@ -76,7 +79,7 @@ describe.each(FIXTURE_ENGINES)('the outcome of a fenced transaction with TypeORM
       let intruder: Promise<unknown> | undefined;
       const failing = run(async (manager) => {
         await earlier.release();
-        intruder = dataSource.query('COMMIT');
+        intruder = detached(() => dataSource.query('COMMIT'));
         // If the pool has handed out the connection again, that COMMIT runs before the second of these queries.
         await manager.query('SELECT 1').then(() => manager.query('SELECT 2'));
         throw new Error('declined');
@@ -169,7 +172,7 @@ describe.each(FIXTURE_ENGINES)('the outcome of a fenced transaction with TypeORM
   });
 
   it('leaves no transaction open if a subscriber prevents a nested one', async () => {
-    const nesting = run((manager) => {
+    const nesting = runUnjoined((manager) => {
       subscribe({ beforeTransactionStart: () => Promise.reject(new Error('vetoed')) });
       return manager.transaction(sell(id));
     });
@@ -227,7 +230,7 @@ describe.each(FIXTURE_ENGINES)('the outcome of a fenced transaction with TypeORM
       for (let i = 0; i < 20; i++) await sell(theirs.id)(rival.manager);
       const lockTheirs = `SELECT 1 FROM stock WHERE id = ${theirs.id} FOR UPDATE`;
       let blocked: Promise<unknown> | undefined;
-      const deadlocking = run(async (manager) => {
+      const deadlocking = runUnjoined(async (manager) => {
         blocked = sell(id)(rival.manager);
         const victim =
           where === 'a stream' ? text(await manager.queryRunner!.stream(lockTheirs)) : manager.query(lockTheirs);

@@ -33,8 +33,8 @@ function useServer(engine: 'postgres' | 'mariadb', config: Record<string, string
   afterAll(() => fixture.stop());
 }
 
-function run(dataSource: DataSource, work: Work): Promise<unknown> {
-  return createLocker().using(`stock:${id}`, (lease) => fencedTransaction(dataSource, lease, work));
+function run(dataSource: DataSource, work: Work, options = {}): Promise<unknown> {
+  return createLocker().using(`stock:${id}`, (lease) => fencedTransaction(dataSource, lease, options, work));
 }
 
 /** Sells one unit, catches a lock wait timeout, and sells another. */
@@ -42,12 +42,14 @@ async function sellAroundTimeout(send: 'query' | 'stream'): Promise<void> {
   const sql = `SELECT 1 FROM stock WHERE id = ${otherId} FOR UPDATE NOWAIT`;
   await observer.transaction(async (rival) => {
     await sell(otherId)(rival);
-    await run(observer, async (manager) => {
+    const work: Work = async (manager) => {
       await sell(id)(manager);
       const blocked = send === 'query' ? manager.query(sql) : (await manager.queryRunner!.stream(sql)).toArray();
       const [timeout] = await Promise.allSettled([blocked, sell(id)(manager)]);
       expect(timeout).toMatchObject({ reason: { errno: 1205 } });
-    });
+    };
+    // A joined transaction refuses a query behind an open stream.
+    await run(observer, work, { joinRepositories: send === 'query' });
   });
 }
 

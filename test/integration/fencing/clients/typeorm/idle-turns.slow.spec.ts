@@ -21,7 +21,7 @@ describe.each(['postgres', 'mariadb'] as const)('parts that wait for their turn 
     source = await new DataSource({ type, url: bank.url }).initialize();
     const Service = defineService();
     const providers = [Service, { provide: DataSource, useValue: source }];
-    app = await boot({ providers }, { backend: memory(), lease: '5s', joinRepositories: true });
+    app = await boot({ providers }, { backend: memory(), lease: '5s' });
     const service = app.get(Service);
     await service.outer(async () => {
       const runner = source.createQueryRunner();

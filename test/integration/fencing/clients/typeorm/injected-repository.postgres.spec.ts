@@ -53,19 +53,19 @@ describe('a locked method that writes through an injected repository', () => {
   afterEach(() => app?.close());
   afterAll(() => fixture.stop());
 
-  it('rolls back with joinRepositories', async () => {
-    const shop = await start(true);
+  it('rolls back by default', async () => {
+    const shop = await start();
     await shop.sell(id);
     await expect(shop.sell(id, decline)).rejects.toThrow('declined');
     expect([await readSold(observer, id), warnings]).toEqual([1, []]);
   });
 
-  it('is refused without the option', async () => {
-    await expect((await start()).sell(id)).rejects.toMatchObject(refusalOf('fencing-outside-write'));
+  it('is refused with `joinRepositories: false`', async () => {
+    await expect((await start(false)).sell(id)).rejects.toMatchObject(refusalOf('fencing-outside-write'));
     expect(await readSold(observer, id)).toBe(0);
   });
 
-  it('is named in a warning on its first call without the option and without `strict`', async () => {
+  it('is named in a warning on its first call with `joinRepositories: false` and without `strict`', async () => {
     await (await start(false, false)).sell(id);
     expect(warnings).toEqual([expect.stringMatching(/^NESTJS_LOCKED_FENCING Shop\.sell wrote/)]);
   });
@@ -74,7 +74,7 @@ describe('a locked method that writes through an injected repository', () => {
     ['emit', 1],
     ['emitAsync', 0],
   ] as const)('is rolled back, and a handler of %s() stores %i writes', async (emit, count) => {
-    const [shop, other] = [await start(true), await createStock(observer)];
+    const [shop, other] = [await start(), await createStock(observer)];
     const events = app!.get(EventEmitter2);
     const handled = new Promise((resolve) => {
       events.on('sold', () => resolve(shop.stocks.increment({ id: other.id }, 'sold', 1)));

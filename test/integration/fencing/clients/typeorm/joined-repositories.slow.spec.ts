@@ -38,7 +38,8 @@ const entities = [
   Stock,
   new EntitySchema<Stock>({ name: 'Item', target: Item, tableName: 'stock', columns: Stock.options.columns }),
 ];
-const JOIN = { joinRepositories: true };
+const JOIN = {};
+const UNJOINED = { joinRepositories: false };
 const warnings = captureWarnings();
 const decline = () => Promise.reject(new Error('declined'));
 
@@ -123,16 +124,16 @@ describe.each(FIXTURE_ENGINES)("TypeORM's repositories in a fenced transaction o
 
     if (engine === 'sqlite') return;
 
-    it('causes one warning without the option', async () => {
-      for (let i = 0; i < 2; i++) await runWithoutStrict(write, {});
+    it('causes one warning with `joinRepositories: false`', async () => {
+      for (let i = 0; i < 2; i++) await runWithoutStrict(write, UNJOINED);
       expect(warnings).toEqual([
         expect.stringMatching(/Shop\.sell\d+ wrote .*unsafe.*joinRepositories.*currentTransaction/),
       ]);
     });
   });
 
-  it('cause no warning without the option for reads and for writes on the transaction', async () => {
-    await run(() => sold().then(() => add(1, currentTransaction())), {});
+  it('cause no warning with `joinRepositories: false` for reads and for writes on the transaction', async () => {
+    await run(() => sold().then(() => add(1, currentTransaction())), UNJOINED);
     await add(1);
     expect([await sold(), warnings]).toEqual([2, []]);
   });
@@ -230,7 +231,7 @@ describe.each(FIXTURE_ENGINES)("TypeORM's repositories in a fenced transaction o
 
   it('accept an isolation level that the transaction provides', async () => {
     await run(() => dataSource.transaction('READ COMMITTED', () => add(1)));
-    await run(() => dataSource.transaction('SERIALIZABLE', () => add(1)), { ...JOIN, isolation: 'SERIALIZABLE' });
+    await run(() => dataSource.transaction('SERIALIZABLE', () => add(1)), { isolation: 'SERIALIZABLE' });
     expect(await sold()).toBe(2);
   });
 
@@ -278,16 +279,16 @@ describe.each(FIXTURE_ENGINES)("TypeORM's repositories in a fenced transaction o
   });
 
   if (engine === 'sqlite') {
-    it('cause a warning without the option, and find the file locked', async () => {
+    it('cause a warning with `joinRepositories: false`, and find the file locked', async () => {
       // libsql keeps a busy statement open, so its connection is of no further use.
       const source = await fixture.open();
-      await expect(runWithoutStrict(() => add(1, source.manager), {}, source)).rejects.toThrow(/locked/);
+      await expect(runWithoutStrict(() => add(1, source.manager), UNJOINED, source)).rejects.toThrow(/locked/);
       expect(warnings).toEqual([expect.stringContaining('outside its fenced transaction')]);
     });
 
-    it('include Active Record even without the option', async () => {
+    it('include Active Record even with `joinRepositories: false`', async () => {
       const write = () => Item.create({ id, sold: 1 }).save();
-      await runAndDecline(write, {});
+      await runAndDecline(write, UNJOINED);
       expect(await sold()).toBe(0);
       await plainTransaction(dataSource, write);
       expect([await sold(), warnings]).toEqual([1, []]);
@@ -307,20 +308,23 @@ describe.each(FIXTURE_ENGINES)("TypeORM's repositories in a fenced transaction o
   ])('use the pool in %s, without a warning', async (_, separate) => {
     const write = () => separate(() => add(1));
     await runAndDecline(write);
-    await runAndDecline(write, {});
+    await runAndDecline(write, UNJOINED);
     const manual = await createLocker().acquire(`stock:${id}`);
     await expect(fencedTransaction(dataSource, manual, JOIN, () => write().then(decline))).rejects.toThrow('declined');
     expect([await sold(), warnings]).toEqual([3, []]);
   });
 
-  it.each([JOIN, {}])("warn about an event handler that has joined its publisher's lease, with %j", async (options) => {
-    const locker = createLocker({ strict: false });
-    const handle = () => locker.using(`stock:${id}`, { reentrant: true }, () => add(1));
-    await locker.using(`stock:${id}`, { method: `Shop.sell${id}` }, (lease) =>
-      fencedTransaction(dataSource, lease, options, () => runAsSeparateCaller(handle)),
-    );
-    expect(warnings).toEqual([expect.stringMatching(/Shop\.sell\d+ .*event handler.*unsafe.*emitAsync/)]);
-  });
+  it.each([JOIN, UNJOINED])(
+    "warn about an event handler that has joined its publisher's lease, with %j",
+    async (options) => {
+      const locker = createLocker({ strict: false });
+      const handle = () => locker.using(`stock:${id}`, { reentrant: true }, () => add(1));
+      await locker.using(`stock:${id}`, { method: `Shop.sell${id}` }, (lease) =>
+        fencedTransaction(dataSource, lease, options, () => runAsSeparateCaller(handle)),
+      );
+      expect(warnings).toEqual([expect.stringMatching(/Shop\.sell\d+ .*event handler.*unsafe.*emitAsync/)]);
+    },
+  );
 
   it.each([undefined, 'results'])(
     'neither fill the cache nor warn about clearing it, with the table name %s',
@@ -329,8 +333,8 @@ describe.each(FIXTURE_ENGINES)("TypeORM's repositories in a fenced transaction o
       const table = source.driver.escape(tableName ?? 'query-result-cache');
       const columns = 'identifier text, time bigint, duration int, query text, result text';
       await fixture.createTable(`CREATE TABLE ${table} (${columns})`, table);
-      await run(() => source.manager.find(Stock, { where: { id }, cache: true }), {}, source);
-      await run(() => source.queryResultCache!.remove(['other']), {}, source);
+      await run(() => source.manager.find(Stock, { where: { id }, cache: true }), UNJOINED, source);
+      await run(() => source.queryResultCache!.remove(['other']), UNJOINED, source);
       expect([await source.query(`SELECT 1 AS one FROM ${table}`), warnings]).toEqual([[], []]);
     },
   );

@@ -13,7 +13,7 @@ describe.each(FIXTURE_ENGINES)('a joined query runner on %s', (engine) => {
   const save = ({ manager }: Pick<QueryRunner, 'manager'>, id: number) => manager.save(Stock, { id, sold: 0 });
   const readIds = async () => (await source.manager.find(Stock, { order: { id: 'ASC' } })).map(({ id }) => id);
   const run = (work: () => Promise<unknown>) =>
-    createLocker().using('key', (lease) => fencedTransaction(source, lease, { joinRepositories: true }, work));
+    createLocker().using('key', (lease) => fencedTransaction(source, lease, work));
   const runConnected = (work: (runner: QueryRunner) => Promise<unknown>) => run(() => useRunner(work));
 
   async function useRunner(work: (runner: QueryRunner) => Promise<unknown>): Promise<void> {
@@ -107,8 +107,27 @@ describe.each(FIXTURE_ENGINES)('a joined query runner on %s', (engine) => {
     ])('commits nothing if a caught failing save() has overlapped with %s', async (_, ids, step) => {
       subscribe({ afterInsert: ({ queryRunner }) => step(queryRunner).then(decline) });
       const call = runConnected((runner) => Promise.allSettled(ids.map((id) => save(runner, id))));
-      await expect(call).rejects.toThrow('its writes cannot be undone alone');
+      await expect(call).rejects.toThrow('save() failed after it had written');
       expect(await readIds()).toEqual([]);
+    });
+
+    it.each<[string, (runner: QueryRunner) => Promise<unknown>]>([
+      ['a save()', (runner) => save(runner, 1)],
+      ['an insert()', (runner) => runner.manager.insert(Stock, { id: 1, sold: 0 })],
+    ])('fails the call if rollbackTransaction() cannot undo %s, even if that error is caught', async (_, write) => {
+      const call = runConnected((runner) => write(runner).then(() => runner.rollbackTransaction().catch(String)));
+      await expect(call).rejects.toThrow('startTransaction()');
+      expect(await readIds()).toEqual([]);
+    });
+
+    it('rejects rollbackTransaction() after a commit, as TypeORM does, and keeps those writes', async () => {
+      await runConnected(async (runner) => {
+        await runner.startTransaction();
+        await save(runner, 1);
+        await runner.commitTransaction();
+        await expect(runner.rollbackTransaction()).rejects.toThrow('without a transaction of its own');
+      });
+      expect(await readIds()).toEqual([1]);
     });
 
     it('reports the error of an overlapped save() that is not caught', async () => {
@@ -225,8 +244,7 @@ describe.each(FIXTURE_ENGINES)('a joined query runner on %s', (engine) => {
 
   it('works in a transaction that a task of an earlier one begins with the same lease', async () => {
     const lease = await createLocker().acquire('key');
-    const transact = (work: () => Promise<unknown>) =>
-      fencedTransaction(source, lease, { joinRepositories: true }, work);
+    const transact = (work: () => Promise<unknown>) => fencedTransaction(source, lease, work);
     let second: Promise<unknown> | undefined;
     const first: Promise<unknown> = transact(() => {
       second = first.then(() => transact(() => save(source, 2)));

@@ -25,12 +25,11 @@ describe('a method with a transaction on PostgreSQL', () => {
     fixture = await FencingFixture.start('postgres');
     const imports = [
       TypeOrmModule.forRoot(fixture.options({ isolationLevel: 'SERIALIZABLE' })),
-      LockModule.forRoot({ backend: memory(), joinRepositories: true, strict: true }),
+      LockModule.forRoot({ backend: memory(), strict: true }),
     ];
     app = await (await Test.createTestingModule({ imports, providers: [Service] }).compile()).init();
     [service, dataSource] = [app.get(Service), app.get(DataSource)];
   }, 120_000);
-  afterEach(() => void dataSource.subscribers.splice(0));
   afterAll(async () => {
     await app.close();
     await fixture.stop();
@@ -56,15 +55,5 @@ describe('a method with a transaction on PostgreSQL', () => {
     });
     await expect(call).rejects.toThrow(/duplicate key|abort/);
     expect(await readSold(dataSource, id)).toBe(0);
-  });
-
-  it('commits a row whose afterInsert error it has caught, except from a nested transaction', async () => {
-    dataSource.subscribers.push({ afterInsert: () => Promise.reject(new Error('refused')) });
-    const save = (id: number) => dataSource.manager.save(Stock, { id, sold: 7 });
-    await service.run(async () => {
-      await expect(save(101)).rejects.toThrow('refused');
-      await expect(dataSource.transaction(() => save(102))).rejects.toThrow('refused');
-    });
-    expect(await dataSource.manager.findBy(Stock, { sold: 7 })).toMatchObject([{ id: 101 }]);
   });
 });

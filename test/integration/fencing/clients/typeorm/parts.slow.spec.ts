@@ -37,7 +37,7 @@ afterAll(() => fixture.stop());
 beforeEach(async () => {
   const Service = defineBank();
   const providers = [Service, { provide: DataSource, useValue: dataSource }];
-  app = await boot({ providers }, { backend: memory({ singleProcess: true }), joinRepositories: true });
+  app = await boot({ providers }, { backend: memory({ singleProcess: true }) });
   bank = app.get(Service);
   ({ id } = await createStock(dataSource));
 });

@@ -26,9 +26,7 @@ const locker = new Locker(memory(), { strict: member !== 'queryRunner' });
 
 for (const id of [1, 2]) {
   await locker.using('accounts', (lease) =>
-    fencedTransaction(source, lease, { joinRepositories: true }, () =>
-      source.manager.save(Account, { id, balance: 99 }),
-    ),
+    fencedTransaction(source, lease, () => source.manager.save(Account, { id, balance: 99 })),
   );
 }
 

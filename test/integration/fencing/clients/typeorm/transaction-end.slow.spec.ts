@@ -82,7 +82,7 @@ describe.each(FIXTURE_ENGINES)('the end of a transaction on %s', (engine) => {
         nested = manager.transaction(() => gate.pass()).catch(() => undefined);
         await gate.entered;
       });
-      await expect(work).rejects.toThrow(/nested transaction.*await/);
+      await expect(work).rejects.toThrow(/nested transaction.*await/i);
       gate.open();
       await nested;
       expect(await readSold(dataSource, id)).toBe(0);
