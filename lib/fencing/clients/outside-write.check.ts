@@ -8,11 +8,12 @@
 
 import type { SqlEngine } from '../../sql-common/engine.js';
 import { getHooks } from '../transaction/client/client-adapter.js';
+import { clientScopes } from '../transaction/scope/current-transaction.js';
 import { checkQueryOutside } from '../transaction/scope/query.checks.js';
+import type { UnitOfWork } from '../transaction/scope/unit-of-work.js';
 import { isWrite } from '../transaction/statements/is-write.js';
 import { isFencedConnection, type StatementMonitor } from '../transaction/statements/statement.monitor.js';
 import { getSql, listStatements } from '../transaction/statements/transaction-control.js';
-import { findScope, getView } from './joined.client.js';
 
 const PROBLEM = 'wrote outside its fenced transaction. This is unsafe: the write is neither fenced nor rolled back.';
 const HOST_ADVICE =
@@ -28,17 +29,24 @@ interface Guard {
   readonly advice: string;
 }
 
-/** By the registered client. */
-const guards = new WeakMap<object, Guard>();
+/** A monitor ends with its transaction, whereas the tasks of the callback keep its unit. */
+const guards = new WeakMap<StatementMonitor | UnitOfWork, Guard>();
 
 /**
- * Makes {@link checkOutsideWrite} apply to the monitor's client. Call it only if the transaction's own statements can be
+ * Makes {@link checkOutsideWrite} apply to the monitor's transaction. Call it only if the transaction's own statements can be
  * told from others.
  *
  * @param advice How to write inside the transaction with this client, and how to write outside it on purpose.
  */
-export function guardSource({ client, engine }: StatementMonitor, source: unknown, advice: string): void {
-  guards.set(getView(client.client), { source, engine, advice: getHooks(client).usesHost ? HOST_ADVICE : advice });
+export function guardSource(monitor: StatementMonitor, source: unknown, advice: string): void {
+  const { client, engine } = monitor;
+  guards.set(monitor, { source, engine, advice: getHooks(client).usesHost ? HOST_ADVICE : advice });
+}
+
+/** Gives a unit the guard of its transaction, if that has one. */
+export function guardUnit(unit: UnitOfWork, monitor: StatementMonitor): void {
+  const guard = guards.get(monitor);
+  if (guard) guards.set(unit, guard);
 }
 
 /**
@@ -49,10 +57,12 @@ export function guardSource({ client, engine }: StatementMonitor, source: unknow
  */
 export function checkOutsideWrite(source: unknown, connection: unknown, statement: unknown): void {
   if (source === undefined || isFencedConnection(connection)) return;
-  const scope = findScope((client) => guards.get(client)?.source === source);
-  const guard = scope && guards.get(getView(scope.client));
+  const unit = clientScopes.find(
+    (scope) => scope.unit !== undefined && guards.get(scope.unit)?.source === source,
+  )?.unit;
+  const guard = unit && guards.get(unit);
   if (!guard || !hasWrite(getSql(statement), guard.engine)) return;
-  checkQueryOutside(scope.unit, true, `${PROBLEM} ${guard.advice}`);
+  checkQueryOutside(unit, true, `${PROBLEM} ${guard.advice}`);
 }
 
 function hasWrite(sql: string, engine: SqlEngine): boolean {

@@ -1,7 +1,6 @@
 import { LockBackendError, LockUsageError } from '../../core/contract/errors.js';
 import { LeaseSet } from '../../core/lease/lease-set.js';
 import type { Lease } from '../../core/lease/lease.js';
-import type { PendingWork } from '../../core/util/pending-work.js';
 import type { AdaptedClient, WatchedTransaction } from './client/client-adapter.js';
 import type { RaisedFences } from './dialect/dialects.js';
 import type { StatementMonitor } from './statements/statement.monitor.js';
@@ -11,8 +10,7 @@ import { createEndedError, isClosedConnection, toLostError } from './transaction
 /** The errors of the open check: the transaction is aborted, or there is none. */
 const ENDED_CODES = new Set<unknown>(['25P02', '25P01', 'ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION']);
 
-/** @param queries The queries that are in flight on the transaction's connection, as far as the client shows them. */
-export type Callback<Tx, T> = (tx: Tx, queries: PendingWork) => Promise<T>;
+export type Callback<Tx, T> = (tx: Tx, monitor: StatementMonitor) => Promise<T>;
 
 /** Runs the application's callback in a transaction that has passed the fencing check, and checks that it may commit. */
 export class CallbackRunner<Tx> {
@@ -60,7 +58,7 @@ export class CallbackRunner<Tx> {
     try {
       this.#watched = (await adapter.watch?.(this.tx as object, this.monitor)) ?? {};
       this.monitor.callbackTx = this.#watched.view ?? this.tx;
-      return await work(this.monitor.callbackTx as Tx, this.monitor.queries);
+      return await work(this.monitor.callbackTx as Tx, this.monitor);
     } finally {
       stopWatchdog?.();
       await this.#watched.afterCallback?.();

@@ -62,7 +62,7 @@ function watchStatements(pool: object, target: object, names: readonly string[])
     } catch (error) {
       // Without a callback, the callback API of mysql2 returns a stream, and pg returns a cursor itself.
       const isStream = hasMethods(target, 'promise') ? !args.some(isCallback) : hasMethods(args[0], 'submit');
-      if (isStream) throw error;
+      if (isStream || !(error instanceof Error)) throw error;
       return replyAsPg(args, () => Promise.reject(error));
     }
 

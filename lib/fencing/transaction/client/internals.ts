@@ -1,5 +1,5 @@
 import { ContextSlot } from '../../../core/async-context/context-slot.js';
-import { getFindings } from '../../../core/diagnostics/strict-mode.js';
+import { getFindings, type StrictMode } from '../../../core/diagnostics/strict-mode.js';
 import { warnOnce } from '../../../core/warnings/warn.js';
 
 /** The consequence of a connection that the monitor cannot watch. */
@@ -11,6 +11,21 @@ const inspectedClient = new ContextSlot<object>();
 /** Records each member that {@link checkInternals} misses during `work` as a finding of `client`, for `strict` to refuse. */
 export function recordMissingInternals<T>(client: object, work: () => T): T {
   return inspectedClient.run(client, work);
+}
+
+/**
+ * Runs a transaction's callback, and refuses the findings of its client before and after that. Some members can be checked
+ * only in a transaction, or once the callback uses them.
+ */
+export async function runUnlessUnsafe<T>(
+  client: object,
+  strict: StrictMode | undefined,
+  work: () => Promise<T>,
+): Promise<T> {
+  strict?.checkFindings(client);
+  const result = await work();
+  strict?.checkFindings(client);
+  return result;
 }
 
 /**

@@ -3,11 +3,11 @@ import type { EntityManager } from '@mikro-orm/postgresql';
 import type { Knex } from 'knex';
 import type { Kysely } from 'kysely';
 import type { Pool as MysqlPool } from 'mysql2/promise';
-import { afterCommit, detached } from 'nestjs-locked';
+import { afterCommit, detached, LockUsageError } from 'nestjs-locked';
 import { Locker } from 'nestjs-locked/core';
 import { currentTransaction, fencedTransaction } from 'nestjs-locked/fencing';
 import { postgres } from 'nestjs-locked/postgres';
-import type { Pool } from 'pg';
+import type { Pool, PoolClient } from 'pg';
 import type { Sql, TransactionSql } from 'postgres';
 import type { Sequelize } from 'sequelize';
 import { captureWarnings } from '../../../support/capture-warnings.js';
@@ -54,7 +54,9 @@ function describeClient(name: string, bank: Bank, advice: string): void {
 
     it('is refused, with the way out for that client', async () => {
       await expectRefused(write);
-      await expect(run(write)).rejects.toMatchObject({ code: 'LOCK_USAGE', message: expect.stringContaining(advice) });
+      const call = run(write);
+      await expect(call).rejects.toThrow(LockUsageError);
+      await expect(call).rejects.toThrow(advice);
     });
 
     it('is refused in an inner transaction', () =>
@@ -149,8 +151,8 @@ describe('on PostgreSQL', () => {
       expectRefused(
         writeInCallback(query),
         () =>
-          new Promise<void>((done) =>
-            pool().connect((_, own, release) => own!.query(WRITE, () => (release(), done()))),
+          new Promise<PoolClient>((done) => pool().connect((_, own) => own!.query(WRITE, () => done(own!)))).then(
+            (own) => own.release(),
           ),
         () => pool().query(`SELECT 1; ${WRITE}`),
         () => pool().query('COPY accounts (id, balance) FROM STDIN'),
