@@ -27,19 +27,16 @@ export function refuseControl(tx: unknown, sql: string): Error | undefined {
   return monitorsByView.get(tx as object)?.refuseControl(sql);
 }
 
+/** @param client A client, or its `tx`. */
+export function checkPrismaInternals(client: object): void {
+  const isMock = !INTERNALS.some((path) => Reflect.get(client, path.replace(/\..*/, '')));
+  const consequence = 'a query can be skipped or leave the transaction, and a closed connection can stay in use';
+  if (!isMock) checkInternals('Prisma', client, INTERNALS, consequence);
+}
+
 /** Prisma does not expose its connection. Only raw SQL and nested transactions can end the transaction. */
 export function watchPrisma(tx: object, monitor: StatementMonitor): WatchedTransaction {
-  const isMock = !INTERNALS.some((path) => Reflect.get(tx, path.replace(/\..*/, '')));
-
-  if (!isMock) {
-    checkInternals(
-      'Prisma',
-      tx,
-      INTERNALS,
-      'a query can be skipped or leave the transaction, and a closed connection can stay in use',
-    );
-  }
-
+  checkPrismaInternals(tx);
   watchExtensions(tx);
   const finish = watchRequests(tx, monitor);
   const nested = new NestedTransactions(() => monitor.refuse());

@@ -3,10 +3,14 @@ import type { Lease } from '../../../core/lease/lease.js';
 import type { LeaseSet } from '../../../core/lease/lease-set.js';
 import { backOff } from '../../../sql-common/back-off.js';
 import { diagnoseFenceError } from '../../check/fence.diagnosis.js';
+import { getStrictMode } from '../../check/to-fencing-tokens.js';
+import { recordMissingInternals } from '../../transaction/client/internals.js';
 import { getErrorContext, getTimeoutMs, hasTimeLeft, listFences } from '../../transaction/transaction-leases.js';
 import type { EngineAdapter } from './engine.adapter.js';
 import { createFencingCheck } from './fencing-check.js';
 import { connectFromPool } from './pool.js';
+import { checkCacheInternals } from './query-cache.js';
+import { checkFencingInternals } from './runner.inspection.js';
 import { beginTransaction, type FencedTransactionOptions, type OpenTransaction } from './transaction.js';
 
 /**
@@ -25,6 +29,14 @@ export async function beginFencedTransaction(
   const mayWait = (): boolean => hasTimeLeft(lease);
   const connect = (runner: QueryRunner) => connectFromPool(runner, mayWait, getErrorContext(lease));
 
+  const inspect = (runner: QueryRunner): void => {
+    recordMissingInternals(source, () => {
+      checkFencingInternals(runner);
+      checkCacheInternals(source);
+    });
+    getStrictMode(lease)?.checkFindings(source);
+  };
+
   for (let attempt = 1; ; attempt++) {
     const fences = listFences(lease, options.tick);
     const { raise, restore } = createFencingCheck(adapter, options, getTimeoutMs(lease));
@@ -36,8 +48,16 @@ export async function beginFencedTransaction(
         source,
         // SQLite does not use the pool. Its dedicated connection is already open.
         engine === 'sqlite'
-          ? { fencedOn: engine, afterBegin: lockAndCheck }
-          : { fencedOn: engine, afterBegin: check, connect, isolation: options.isolation, sendsOpening, restore },
+          ? { fencedOn: engine, inspect, afterBegin: lockAndCheck }
+          : {
+              fencedOn: engine,
+              inspect,
+              afterBegin: check,
+              connect,
+              isolation: options.isolation,
+              sendsOpening,
+              restore,
+            },
       );
     } catch (error) {
       // On SQLite, the attempt has already waited for the write lock, and no conflict is possible once that lock is held.

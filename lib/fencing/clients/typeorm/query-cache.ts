@@ -14,11 +14,13 @@ export function writesQueryCache(sql: string, { options: { cache }, driver }: Da
   return TARGET.exec(sql)?.[1]?.endsWith(driver.escape(tableName)) === true;
 }
 
-/** A cached result is older than the lock, and a result from inside a transaction may be rolled back. */
-export function bypassQueryCache(source: DataSource): void {
+export function checkCacheInternals(source: DataSource): void {
   const consequence = 'a transaction can read a stale result from the cache, or store one that is rolled back';
   if (source.options.cache) checkInternals('TypeORM', source, CACHE_METHODS, consequence);
+}
 
+/** A cached result is older than the lock, and a result from inside a transaction may be rolled back. */
+export function bypassQueryCache(source: DataSource): void {
   const cache = source.queryResultCache;
   if (!cache) return;
 

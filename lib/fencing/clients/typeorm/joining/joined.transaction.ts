@@ -1,7 +1,6 @@
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { intercept, type Method } from '../../../../core/util/intercept.js';
 import type { SqlEngine } from '../../../../sql-common/engine.js';
-import { checkInternals } from '../../../transaction/client/internals.js';
 import { reportMistake } from '../../../transaction/scope/query.checks.js';
 import { createLateQueryError } from '../../../transaction/transaction.errors.js';
 import type { QueryMonitor } from '../query.monitor.js';
@@ -27,8 +26,6 @@ export class JoinedTransaction implements Lender {
     private readonly isolation: string | undefined,
   ) {
     const root = monitor.runner;
-    checkInternals('TypeORM', root, ['broadcaster'], 'a subscriber gets the query runner of another operation');
-
     const stack = new SavepointStack(monitor.running, (runner, sql) => monitor.query(runner, [sql]));
     this.stack = stack;
     this.#stream = root.stream.bind(root);

@@ -1,5 +1,5 @@
-// Imitates a future TypeORM by renaming one member in its source while it loads. Runs two joined transactions, and prints
-// the warnings.
+// Imitates a future TypeORM by renaming one member in its source while it loads. Runs a transaction that allows that, and
+// one with default options. Prints the warnings and the refusal.
 import Module, { createRequire } from 'node:module';
 import { Locker, memory } from 'nestjs-locked';
 
@@ -21,14 +21,20 @@ const Account = new EntitySchema({
   columns: { id: { type: 'int', primary: true }, balance: { type: 'int' } },
 });
 const source = await new DataSource({ type: 'postgres', url, entities: [Account], cache: true }).initialize();
-// Without `queryRunner`, the write is outside the transaction, and would be refused.
-const locker = new Locker(memory(), { strict: member !== 'queryRunner' });
+// Without `queryRunner`, the write is outside the transaction.
+const tolerant = { allow: ['fencing-missing-internal', 'fencing-outside-write', 'fencing-caller-transaction'] };
 
-for (const id of [1, 2]) {
-  await locker.using('accounts', (lease) =>
-    fencedTransaction(source, lease, () => source.manager.save(Account, { id, balance: 99 })),
-  );
+for (const [id, strict] of [
+  [1, tolerant],
+  [2, undefined],
+]) {
+  const locker = new Locker(memory(), { strict });
+  await locker
+    .using(`accounts:${id}`, (lease) =>
+      fencedTransaction(source, lease, () => source.manager.save(Account, { id, balance: 99 })),
+    )
+    .catch(({ message }) => console.log(`refused: ${message}`));
+  await locker.close();
 }
 
-await locker.close();
 await source.destroy();

@@ -1,0 +1,31 @@
+/*
+ *     } catch {
+ *       void this.audit.log('duplicate'); // The server rejects its write, because the first error has aborted the transaction.
+ *       throw new ConflictException();
+ *     }
+ *
+ * That write fails only because it has joined the transaction. Like a refusal, its error must not end the process if nobody
+ * awaits it (see task-refusals.ts).
+ */
+
+import { enclosingTransaction } from '../../core/async-context/enclosing-transaction.js';
+import { warnIfUnhandled } from '../../core/call/unhandled-error.js';
+
+/** PostgreSQL's code for a statement in an aborted transaction. */
+export const IN_FAILED_TRANSACTION = '25P02';
+
+const MESSAGE =
+  'Nobody has handled the error of a task that a fenced transaction has started. Its query has failed, because that ' +
+  'transaction had already failed or ended. Await the query, or start independent work in detached().';
+
+/** Call this with the client's error for a query whose transaction had already failed or ended. */
+export function toDoomedQueryError(error: unknown): unknown {
+  if (!enclosingTransaction.getStore()) return error;
+  return warnIfUnhandled(error as Error, { id: 'fencing-call-failed', message: MESSAGE });
+}
+
+/** Returns an equal error for a later query. The call may fail with the original, which must end a script. */
+export function copyError(error: Error): Error {
+  const copy = Object.setPrototypeOf(new Error(error.message), Object.getPrototypeOf(error) as object) as Error;
+  return Object.assign(copy, error);
+}
