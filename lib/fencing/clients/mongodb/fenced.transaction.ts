@@ -8,13 +8,16 @@ import type { Claim } from '../../../core/recipes/claims/claim.js';
 import { exponentialDelay, jittered, sleep } from '../../../core/time/retry.js';
 import type { FencingToken } from '../../check/fencing-token.js';
 import { toFencingTokens } from '../../check/to-fencing-tokens.js';
+import { recordMissingInternals } from '../../transaction/client/internals.js';
 import { UnitOfWork } from '../../transaction/scope/unit-of-work.js';
 import { toTransactionLease } from '../../transaction/to-transaction-lease.js';
 import { findBatch, getTimeoutMs } from '../../transaction/transaction-leases.js';
 import { createAbortCheck } from './aborted-transaction.js';
 import { getDb, isMongooseConnection, type MongodbDatabase, type MongooseConnection } from './database.js';
+import { watchDriver } from './driver-operations.js';
 import { createFenceCollection, type FenceCheckOptions, getFenceCollection, raiseFences } from './fence.collection.js';
 import { hasSessionCommitted, startRun } from './late-operations.js';
+import { watchMongoose } from './outside-writes.js';
 import { explainMissingTransactions, isTransientTransactionError } from './transaction.errors.js';
 import { createTransactionScope } from './transaction.scope.js';
 
@@ -30,14 +33,13 @@ type Work<T> = (session: ClientSession) => Promise<T>;
 /**
  * Runs `work` in a MongoDB transaction that a stale lock holder cannot commit.
  *
- * **Pass `session` to every operation**, or set Mongoose's `transactionAsyncLocalStorage`. Other operations are neither
- * fenced nor rolled back.
+ * **Pass `session` to every operation**, or set Mongoose's `transactionAsyncLocalStorage`. Any other write on the same
+ * client is refused, unless it is in `detached()` or has `session: null`.
  *
  * The fencing check runs first, and waits for an earlier holder's open transaction. `work` runs again if one of its
  * operations or the commit fails with a transient error.
  *
- * Do not call this function from `work`. On another key, that only warns, and the inner transaction commits even if the
- * outer one rolls back.
+ * Do not call this function from `work`. The inner transaction would commit even if the outer one rolls back.
  *
  * @param database The database of the fence collection: `client.db()` or a Mongoose connection.
  * @returns the result of `work`, after a majority of the members has acknowledged the commit, or after `work` has called
@@ -45,8 +47,8 @@ type Work<T> = (session: ClientSession) => Promise<T>;
  * @throws StaleTokenError if a newer holder has written, or the tick is already committed. Nothing is written.
  * @throws LockLostError if the lease is lost before the commit. Nothing is written.
  * @throws LockUsageError if the lease is shared or released, the server is standalone, the call is nested in a fenced
- * transaction on the same key, `work` keeps catching an error that aborts the transaction or catches that of its own
- * commit, the session ends during `work`, or the key is fenced by tokens from a different kind of backend
+ * transaction, `work` writes without the session, keeps catching an error that aborts the transaction or catches that of
+ * its own commit, the session ends during `work`, or the key is fenced by tokens from a different kind of backend
  * @throws LockBackendError if the fencing check cannot run, or another transaction blocks it for a lease length
  * @throws any other error from `work` or the commit, unchanged
  */
@@ -73,6 +75,7 @@ export async function fencedTransaction<T>(
   const fences = toFencingTokens(lease, options.tick);
   const db = await getDb(database);
   const collection = getFenceCollection(db, options);
+  if (isMongooseConnection(database)) watchMongoose(database, db.client);
   const runInScope = createTransactionScope(db, collection.namespace, fences);
   const conflicts = new ConflictWait(getTimeoutMs(lease), fences[0]);
   const runWork = createAbortCheck();
@@ -85,7 +88,12 @@ export async function fencedTransaction<T>(
     // The driver starts again only if the server has aborted the transaction.
     committing.delete(session);
     const { unit } = Object.assign(attempt, { unit: new UnitOfWork(lease), session });
-    const runCallback = startRun(session, unit);
+    const runCallback = recordMissingInternals(session, () => {
+      watchDriver(db, collection);
+      return startRun(db.client, session, unit);
+    });
+    // The driver begins the transaction only with its first operation.
+    unit.strict?.checkFindings(session);
     lease.assertHeld();
 
     try {
@@ -96,7 +104,9 @@ export async function fencedTransaction<T>(
     }
 
     conflicts.reset();
-    const result = await runInScope(() => runWork(session, () => runCallback(() => unit.run(() => work(session)))));
+    const result = await runInScope(unit, () =>
+      runWork(session, () => runCallback(() => unit.run(() => work(session)))),
+    );
     lease.assertHeld();
     committing.add(session);
     return result;

@@ -1,10 +1,13 @@
 // The driver accepts a session's operations until the session ends. One that the callback did not await could therefore
 // run after an abort, outside any transaction, or in the transaction of the callback's next run.
 
-import type { ClientSession } from 'mongodb';
+import type { ClientSession, MongoClient } from 'mongodb';
 import { ContextSlot } from '../../../core/async-context/context-slot.js';
+import { isLockError } from '../../../core/contract/errors.js';
+import { getFields } from '../../check/result-rows.js';
 import { warnAtCallSite } from '../../check/warn-at-call-site.js';
 import { addInterceptor } from '../../../core/util/intercept.js';
+import { PendingWork } from '../../../core/util/pending-work.js';
 import { checkInternals } from '../../transaction/client/internals.js';
 import { createLateQueryError } from '../../transaction/transaction.errors.js';
 import type { UnitOfWork } from '../../transaction/scope/unit-of-work.js';
@@ -13,13 +16,24 @@ import { refuseIfStrict } from '../../transaction/scope/query.checks.js';
 /** One run of a transaction's callback. */
 interface Run {
   readonly session: ClientSession;
-  readonly unit: UnitOfWork | undefined;
+  readonly client: MongoClient;
+  readonly unit: UnitOfWork;
+  /** The operations that the callback has started, until they settle. */
+  readonly operations: PendingWork;
+  /** How many of them are writes. */
+  writeCount: number;
   /** The commits and aborts that are in progress. */
   readonly endings: Set<Promise<unknown>>;
   hasEnded: boolean;
+  /** Whether the callback has thrown. */
+  hasFailed: boolean;
   /** Whether the run's last transaction has committed. A callback can start another one after a commit. */
   hasCommitted: boolean;
 }
+
+const DISCARDED_WRITE =
+  'failed while one of its writes was still running, so that write was rolled back too. If it must be stored, as an audit ' +
+  'entry must, start it in detached() without the session. With Mongoose, pass `session: null`.';
 
 const runs = new ContextSlot<readonly Run[]>();
 const latestRuns = new WeakMap<ClientSession, Run>();
@@ -29,9 +43,23 @@ const latestRuns = new WeakMap<ClientSession, Run>();
  *
  * @returns a function that runs the callback. For the tasks that it leaves running, the session ends with this transaction.
  */
-export function startRun(session: ClientSession, unit?: UnitOfWork): <T>(work: () => Promise<T>) => Promise<T> {
+export function startRun(
+  client: MongoClient,
+  session: ClientSession,
+  unit: UnitOfWork,
+): <T>(work: () => Promise<T>) => Promise<T> {
   if (!latestRuns.has(session)) refuseLateUse(session);
-  const run: Run = { session, unit, endings: new Set(), hasEnded: false, hasCommitted: false };
+  const run: Run = {
+    session,
+    client,
+    unit,
+    operations: new PendingWork(),
+    writeCount: 0,
+    endings: new Set(),
+    hasEnded: false,
+    hasFailed: false,
+    hasCommitted: false,
+  };
   latestRuns.set(session, run);
 
   return async (work) => {
@@ -39,11 +67,68 @@ export function startRun(session: ClientSession, unit?: UnitOfWork): <T>(work: (
 
     try {
       return await runs.run([...enclosing, run], work);
+    } catch (error) {
+      run.hasFailed = true;
+      if (run.writeCount > 0 && isApplicationError(error)) unit.warn('fencing-unawaited-write', DISCARDED_WRITE);
+      throw error;
     } finally {
       while (run.endings.size > 0) await Promise.allSettled(run.endings);
       run.hasEnded = true;
+      // An abort or a commit could overtake them on another connection, and they would fail where nobody awaits them.
+      if (!run.operations.isIdle) await run.operations.waitUntilIdle();
     }
   };
+}
+
+/** After an error of the driver or a refusal, a running write is probably just another branch of a `Promise.all()`. */
+function isApplicationError(error: unknown): boolean {
+  return !isLockError(error) && !String(getFields(error)['name']).startsWith('Mongo');
+}
+
+/**
+ * Sends an operation that has the option `session`. If that is a fenced transaction's, the transaction waits for it.
+ *
+ * @throws LockUsageError if the operation is too late for the transaction
+ */
+export async function sendInSession(session: unknown, isWrite: boolean, send: () => unknown): Promise<unknown> {
+  const run = findRun(session);
+  if (!run) return await send();
+  if (run.hasEnded) return await sendLate(run, send);
+  run.operations.start();
+  if (isWrite) run.writeCount++;
+
+  try {
+    return await send();
+  } finally {
+    if (isWrite) run.writeCount--;
+    run.operations.end();
+  }
+}
+
+/** Until the commit is sent, an operation can still become part of the transaction. */
+async function sendLate({ hasFailed }: Run, send: () => unknown): Promise<unknown> {
+  if (hasFailed) throw createLateQueryError();
+
+  try {
+    return await send();
+  } catch {
+    // The driver's error depends on how far the commit has come, and does not name the mistake.
+    throw createLateQueryError();
+  }
+}
+
+/** Whether the callback of a fenced transaction has started the calling code. */
+export function isInsideRun(): boolean {
+  return runs.getStore() !== undefined;
+}
+
+export function isFencedSession(session: unknown): boolean {
+  return latestRuns.has(session as ClientSession);
+}
+
+/** Returns the innermost run on `client` around the calling code, even if it has ended. */
+export function findRunOnClient(client: unknown): Pick<Run, 'session' | 'unit'> | undefined {
+  return runs.getStore()?.findLast((run) => run.client === client);
 }
 
 /** Keeps the current run open for a commit or an abort, whose reply would otherwise end the next run's transaction. */
@@ -69,7 +154,7 @@ export function hasSessionCommitted(session: unknown): boolean {
   return latestRuns.get(session as ClientSession)?.hasCommitted === true;
 }
 
-function findRun(session: ClientSession): Run | undefined {
+function findRun(session: unknown): Run | undefined {
   return runs.getStore()?.find((run) => run.session === session);
 }
 

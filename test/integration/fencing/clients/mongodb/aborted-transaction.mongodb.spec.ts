@@ -233,7 +233,7 @@ describe.each(['the driver', 'Mongoose'])('a callback that ends its transaction,
       throw new Error('declined');
     });
     await expect(failing).rejects.toThrow('declined');
-    expect(await late).toMatch(/Unable to acquire server session/);
+    expect(await late).toMatch(/after its transaction had ended/);
     expect(await fixture.remaining()).toBe(10);
   });
 
@@ -255,7 +255,10 @@ describe.each(['the driver', 'Mongoose'])('a callback that ends its transaction,
         }
       };
     });
-    expect([await late, await fixture.remaining()]).toEqual([expect.stringContaining('Unable to acquire'), 9]);
+    expect([await late, await fixture.remaining()]).toEqual([
+      expect.stringContaining('after its transaction had ended'),
+      9,
+    ]);
   });
 
   it.each([0, 1])('stops running a callback that catches a duplicate key and writes %i more times', async (writes) => {

@@ -8,7 +8,7 @@ beforeAll(async () => {
 }, 300_000);
 afterAll(() => server.stop());
 
-it('@nestjs/mongoose with transactionAsyncLocalStorage rolls back an unchanged body, except for an inner transaction', async () => {
+it('@nestjs/mongoose with transactionAsyncLocalStorage rolls back an unchanged body, and refuses an inner transaction', async () => {
   const stored = await countStoredWrites('Mongoose', server.url);
-  expect(stored).toEqual({ returned: 30, thrown: 0, inner: 1, detached: 0 });
+  expect(stored).toEqual({ returned: 30, thrown: 0, inner: 0, detached: 0 });
 }, 120_000);

@@ -54,21 +54,24 @@ describe('Mongoose', () => {
     expect(await fixture.remaining()).toBe(9);
   });
 
-  it.each<[object, number]>([
-    [{}, 10],
-    [{ session: undefined }, 9],
-    [{ session: null }, 9],
-  ])('with transactionAsyncLocalStorage, a write with %p leaves %i after a rollback', async (options, remaining) => {
-    const connection = fixture.connectMongoose({ transactionAsyncLocalStorage: true });
-    const Stock = connection.model('Stock', new Schema({ _id: String, remaining: Number }), 'stock');
-    app = await boot({ providers: [Shop] }, { backend: memory(), transactions: mongooseTransactions(connection) });
-    const selling = app.get(Shop).sell(async () => {
-      await Stock.updateOne({ _id: 'lamp' }, { $inc: { remaining: -1 } }, options);
-      throw new Error('declined');
-    });
-    await expect(selling).rejects.toThrow('declined');
-    expect(await fixture.remaining()).toBe(remaining);
-  });
+  it.each<[object, number, string]>([
+    [{}, 10, 'declined'],
+    [{ session: undefined }, 10, 'wrote outside its fenced transaction'],
+    [{ session: null }, 9, 'declined'],
+  ])(
+    'with transactionAsyncLocalStorage, a write with %p leaves %i after a rollback',
+    async (options, remaining, error) => {
+      const connection = fixture.connectMongoose({ transactionAsyncLocalStorage: true });
+      const Stock = connection.model('Stock', new Schema({ _id: String, remaining: Number }), 'stock');
+      app = await boot({ providers: [Shop] }, { backend: memory(), transactions: mongooseTransactions(connection) });
+      const selling = app.get(Shop).sell(async () => {
+        await Stock.updateOne({ _id: 'lamp' }, { $inc: { remaining: -1 } }, options);
+        throw new Error('declined');
+      });
+      await expect(selling).rejects.toThrow(error);
+      expect(await fixture.remaining()).toBe(remaining);
+    },
+  );
 
   it('retries after a transient error of a joined method, and runs only the callbacks of the last attempt', async () => {
     const connection = fixture.connectMongoose();
