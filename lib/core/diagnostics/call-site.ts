@@ -5,7 +5,7 @@ const FRAME = /^ *at (?:async )?(?:(.*) \()?(.*):(\d+):\d+\)?$/;
 const OWN_FILE = /^(.*[/\\])(?:core[/\\]diagnostics[/\\][^/\\]+|chunks[/\\]core\.chunk\.js)$/;
 
 /** There are more frames between `@Locked` and this file than the ten that Node captures by default. */
-const STACK_DEPTH = 20;
+const STACK_DEPTH = 25;
 
 /** Captures the application code that made a call. The stack trace is formatted lazily, because it is rarely needed. */
 export class CallSite {

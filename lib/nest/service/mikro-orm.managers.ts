@@ -5,13 +5,16 @@
 
 import { LockUsageError } from '../../core/contract/errors.js';
 import { ignoreErrors } from '../../core/util/ignore-errors.js';
-import { findInjectedManager } from '../../fencing/clients/mikro-orm/mikro-orm.injected.js';
+import { RequestCall } from '../../fencing/clients/mikro-orm/mikro-orm.calls.js';
+import { isInMikroOrmTransaction } from '../../fencing/clients/mikro-orm/mikro-orm.client.js';
+import { findInjectedManager, warnAboutMissingManager } from '../../fencing/clients/mikro-orm/mikro-orm.injected.js';
 import {
   isMikroOrmManager,
   type RequestManager,
   runWithManager,
 } from '../../fencing/clients/mikro-orm/mikro-orm.request.js';
 import { hasOwnSettings, watchFilters } from '../../fencing/clients/mikro-orm/mikro-orm.settings.js';
+import type { RunUnderLock } from '../results/run-under-lock.js';
 import type { ScopedProviders } from './scoped-providers.js';
 
 export class MikroOrmManagers {
@@ -31,8 +34,25 @@ export class MikroOrmManagers {
   runWithInjectedManager<T>(dataSource: string, instance: unknown, work: () => T): T {
     const manager = this.#byDataSource.get(dataSource);
     if (!manager) return work();
-    const injected = findInjectedManager(instance, manager, (value) => this.scopedProviders.has(value));
-    return injected ? runWithManager(manager, injected, work) : work();
+    const injected = this.#findInjected(instance, manager);
+    if (injected) return runWithManager(manager, injected, work);
+    if (this.scopedProviders.has(instance)) warnAboutMissingManager(instance, manager);
+    return work();
+  }
+
+  /** Wraps one call of a locked method of `instance`, so that the transactions of its request know of it. */
+  trackCall(instance: unknown, call: RunUnderLock): RunUnderLock {
+    let tracked = call;
+
+    for (const manager of this.#byDataSource.values()) {
+      // A call inside a transaction is part of the call that has begun it.
+      if (isInMikroOrmTransaction(manager)) continue;
+      const request = (this.#findInjected(instance, manager) ?? manager).getContext(false);
+      const inner = tracked;
+      if (request !== manager) tracked = (...args) => RequestCall.run(request, () => inner(...args));
+    }
+
+    return tracked;
   }
 
   /** @throws LockUsageError if the caller's fork has settings, which the method `usedBy` would lose because of `batch` */
@@ -43,5 +63,9 @@ export class MikroOrmManagers {
       `${usedBy} was called with an EntityManager that has its own filters, filter parameters, schema or session context. With ` +
         '`batch`, the method runs without them. Remove that option, or pass the tenant as an argument and apply it in the method.',
     );
+  }
+
+  #findInjected(instance: unknown, manager: RequestManager): RequestManager | undefined {
+    return findInjectedManager(instance, manager, (value) => this.scopedProviders.has(value));
   }
 }

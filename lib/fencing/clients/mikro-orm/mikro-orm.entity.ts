@@ -182,6 +182,13 @@ export function isNew(entity: Entity): boolean {
   return isInitialized && !snapshot;
 }
 
+/** Compares like a flush, because a loaded snapshot and a flushed one represent the same value differently. */
+export function listChanges(entity: Entity, after: Values, comparator: Comparator): string[] {
+  const { __meta: meta, __originalEntityData: before = {} } = getState(entity);
+  const keys = Object.keys(comparator.diffEntities(meta.class, before, after));
+  return keys.filter((key) => (before[key] ?? null) !== (after[key] ?? null));
+}
+
 /** MikroORM's own `computeChangeSets()` would run hooks, and validate the new entities. */
 export function isChanged(em: EntityOwner, entity: Entity): boolean {
   const { __meta: meta, __originalEntityData: snapshot } = getState(entity);

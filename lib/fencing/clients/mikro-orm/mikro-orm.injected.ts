@@ -23,15 +23,17 @@ export function findInjectedManager(
     }
   }
 
-  if (em.getContext(false).global === true) {
-    warnOnce(
-      'fencing-request-manager-missing',
-      `${instance.constructor.name} has no property with the request's EntityManager. This is unsafe if that manager has ` +
-        'filters, because the fenced transaction does not apply them. Inject it into a property that is not a #private field.',
-    );
-  }
-
   return undefined;
+}
+
+/** Call this if a request-scoped `instance` begins a transaction, and {@link findInjectedManager} has found nothing. */
+export function warnAboutMissingManager(instance: object, em: RequestManager): void {
+  if (em.getContext(false).global !== true) return;
+  warnOnce(
+    'fencing-request-manager-missing',
+    `${instance.constructor.name} has no property with the request's EntityManager. This is unsafe if that manager has ` +
+      'filters, because the fenced transaction does not apply them. Inject it into a property that is not a #private field.',
+  );
 }
 
 /** Accepts a manager or a repository. */

@@ -23,6 +23,7 @@ import {
   hasKnownState,
   isCollection,
   isUnloaded,
+  listChanges,
   listProperties,
   setRelation,
 } from './mikro-orm.entity.js';
@@ -65,13 +66,6 @@ export function mergeEntities(tx: EntityOwner, request: EntityOwner, options: Me
     const isCreatedAgain = getIdentityMap(tx).getByHash(...identity) !== undefined;
     if (own && !isCreatedAgain) request.getUnitOfWork(false).unsetIdentity(getOriginal(own));
   }
-}
-
-/** Compares like a flush, because a loaded snapshot and a flushed one represent the same value differently. */
-function listChanges(entity: Entity, after: Values, comparator: Comparator): string[] {
-  const { __meta: meta, __originalEntityData: before = {} } = getState(entity);
-  const keys = Object.keys(comparator.diffEntities(meta.class, before, after));
-  return keys.filter((key) => (before[key] ?? null) !== (after[key] ?? null));
 }
 
 function listSnapshotKeys({ name, embeddedProps = {} }: Property): string[] {

@@ -1,5 +1,5 @@
 import type { MikroORM } from '@mikro-orm/postgresql';
-import { Locked, memory } from 'nestjs-locked';
+import { Locked, type LockModuleOptions, memory } from 'nestjs-locked';
 import { mikroOrmTransactions } from 'nestjs-locked/fencing';
 import { boot } from '../../nest/application.js';
 
@@ -12,7 +12,15 @@ export interface Application {
   close(): Promise<void>;
 }
 
-export async function startApplication(orm: MikroORM, { key = 'key', reentrant = false }): Promise<Application> {
+interface Options extends Pick<LockModuleOptions, 'strict'> {
+  readonly key?: string;
+  readonly reentrant?: boolean;
+}
+
+export async function startApplication(
+  orm: MikroORM,
+  { key = 'key', reentrant = false, strict }: Options,
+): Promise<Application> {
   class Service {
     @Locked(key, { transaction: true, reentrant })
     async run<T>(work: () => T | Promise<T>): Promise<T> {
@@ -21,7 +29,7 @@ export async function startApplication(orm: MikroORM, { key = 'key', reentrant =
   }
   const app = await boot(
     { providers: [Service] },
-    { backend: memory({ singleProcess: true }), transactions: mikroOrmTransactions(orm.em) },
+    { backend: memory({ singleProcess: true }), strict, transactions: mikroOrmTransactions(orm.em) },
   );
   const service = app.get(Service);
   return {

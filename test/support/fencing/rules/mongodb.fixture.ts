@@ -115,6 +115,7 @@ export function mongooseClient(
         current: () => fencing.currentTransaction(connection),
         read: async (id) => (await Account.findById(id, null, current()))?.balance,
         write: (_id, balance) => Account.updateOne({ _id }, { balance }, current()).exec(),
+        writeInjected: (_id, balance) => Account.updateOne({ _id }, { balance }).exec(),
         insert: (session, _id) => Account.create([{ _id, balance: 0 }], on(session)),
         listEndings,
         close: () => connection.close(),

@@ -5,7 +5,7 @@ import { setTimeout } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import { startApplication } from '../../../../support/fencing/mikro-orm/application.fixture.js';
-import type { Version } from '../../../../support/fencing/mikro-orm/versions.fixture.js';
+import { ALLOW_PARALLEL_FLUSH, type Version } from '../../../../support/fencing/mikro-orm/versions.fixture.js';
 import { anyKeyOf } from './any-key-of.js';
 import {
   type Account,
@@ -44,7 +44,7 @@ async function wait(delay: number): Promise<void> {
 
 export async function open(version: Version, clientUrl: string) {
   const orders = await openOrders(version, { clientUrl });
-  const app = await startApplication(orders.orm, { reentrant: true });
+  const app = await startApplication(orders.orm, { reentrant: true, strict: ALLOW_PARALLEL_FLUSH });
   const statementDelays: number[] = [];
   const connection: { execute(...args: unknown[]): Promise<unknown> } = orders.em.getConnection();
   const execute = connection.execute.bind(connection);

@@ -56,7 +56,7 @@ describe.each(MAJOR_VERSIONS)('a fenced transaction of MikroORM %s', (version) =
     client = await openClient(getClientName(version), bank.url, 1);
     em = client.transactions.client as EntityManager;
     Account = em.config.get('entities')[0] as typeof Account;
-    const locker = new Locker(memory({ singleProcess: true }));
+    const locker = new Locker(memory({ singleProcess: true }), { strict: { allow: ['fencing-missing-internal'] } });
     run = (work, manager) => {
       const transactions: OpenClient['transactions'] = manager ? mikroOrmTransactions(manager) : client.transactions;
       return locker.using('key', (lease) => fencedTransaction(transactions, lease, (tx) => work(tx as EntityManager)));

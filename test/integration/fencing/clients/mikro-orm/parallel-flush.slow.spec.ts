@@ -1,12 +1,17 @@
-// The warning about a branch that uses MikroORM during the flush of another branch.
-import { Locked, memory } from 'nestjs-locked';
+// A branch that uses MikroORM during the flush of another branch.
+import { Locked, type LockModuleOptions, memory } from 'nestjs-locked';
 import { mikroOrmTransactions } from 'nestjs-locked/fencing';
 import { allowWarnings } from '../../../../support/allow-warnings.js';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
 import { useBank } from '../../../../support/fencing/bank.fixture.js';
-import { MAJOR_VERSIONS, PARALLEL_QUERIES } from '../../../../support/fencing/mikro-orm/versions.fixture.js';
+import {
+  ALLOW_PARALLEL_FLUSH,
+  MAJOR_VERSIONS,
+  PARALLEL_QUERIES,
+} from '../../../../support/fencing/mikro-orm/versions.fixture.js';
 import { isInstalledAtLeast } from '../../../../support/installed-version.js';
 import { boot } from '../../../../support/nest/application.js';
+import { refusalOf } from '../../../../support/refusal-of.js';
 import { type Item, POST_TAGS, STOCK, TAGS, UPDATE } from './branches/shop.entities.js';
 import { openShop, type Shop } from './branches/shop.js';
 
@@ -68,14 +73,24 @@ describe.each(MAJOR_VERSIONS)('with MikroORM %s', (version) => {
   beforeAll(async () => {
     shop = await openShop(version, bank.adminUrl);
   }, 120_000);
-  beforeEach(async () => {
-    await shop.reset();
+
+  async function start(strict?: LockModuleOptions['strict']): Promise<void> {
     const Service = defineService();
     app = await boot(
       { providers: [Service] },
-      { backend: memory({ singleProcess: true }), strict: true, transactions: mikroOrmTransactions(shop.em) },
+      { backend: memory({ singleProcess: true }), strict, transactions: mikroOrmTransactions(shop.em) },
     );
     service = app.get(Service);
+  }
+
+  async function allowOverlap(): Promise<void> {
+    await app.close();
+    await start(ALLOW_PARALLEL_FLUSH);
+  }
+
+  beforeEach(async () => {
+    await shop.reset();
+    await start();
   });
   afterEach(() => app.close());
   afterAll(() => shop.close());
@@ -121,7 +136,8 @@ describe.each(MAJOR_VERSIONS)('with MikroORM %s', (version) => {
   }
 
   describe('a branch that adds a tag to a post, and then queries that post', () => {
-    it(`${outcome} the link during a joined method's flush, and gets the warning`, async () => {
+    it(`${outcome} the link during a joined method's flush if \`strict\` allows that, and gets the warning`, async () => {
+      await allowOverlap();
       await service.checkOut(async () => {
         const { item, tagAndQuery } = await prepareSteps();
         await duringSale({ item }, tagAndQuery);
@@ -153,7 +169,8 @@ describe.each(MAJOR_VERSIONS)('with MikroORM %s', (version) => {
   });
 
   describe('a query of a relation to which a joined method adds a link', () => {
-    it(`${outcome} the link if it returns during the flush, and gets the warning`, async () => {
+    it(`${outcome} the link if it returns during the flush and \`strict\` allows that, and gets the warning`, async () => {
+      await allowOverlap();
       await service.checkOut(async () => {
         const { queryTags, sellAndTag } = await prepareSteps();
         const reply = shop.gates.hold('reply', /^select/);
@@ -178,23 +195,26 @@ describe.each(MAJOR_VERSIONS)('with MikroORM %s', (version) => {
     });
   });
 
-  describe("during a joined method's flush, a transaction warns", () => {
+  describe("during a joined method's flush, a transaction rolls back", () => {
+    async function expectRefusal(work: (context: Context) => unknown): Promise<void> {
+      await expect(checkOut(work)).rejects.toMatchObject(refusalOf('fencing-parallel-flush'));
+      expect([await read(STOCK), warnings]).toEqual([[10], []]);
+    }
+
     it.each(USES)('if another branch %s', async (_, use) => {
-      await checkOut((context) => duringSale(context, () => use(context)));
-      expect(warnings).toEqual([warningAbout('checkOut')]);
+      await expectRefusal((context) => duringSale(context, () => use(context)));
     });
 
     it('if another branch flushes', async () => {
-      await checkOut(async (context) => {
+      await expectRefusal(async (context) => {
         let flush: Promise<void> | undefined;
         await duringSale(context, () => void (flush = shop.em.flush()));
         await flush;
       });
-      expect(warnings).toEqual([warningAbout('checkOut')]);
     });
 
     it("if another branch's earlier query returns", async () => {
-      await checkOut(async (context) => {
+      await expectRefusal(async (context) => {
         const reply = shop.gates.hold('reply', /^select/);
         const query = shop.em.find(shop.Price, {});
         await reply.entered;
@@ -203,17 +223,17 @@ describe.each(MAJOR_VERSIONS)('with MikroORM %s', (version) => {
           return query;
         });
       });
-      expect(warnings).toEqual([warningAbout('checkOut')]);
     });
 
-    it('once for each method', async () => {
+    it('unless `strict` allows the overlap, which then warns once for each method', async () => {
+      await allowOverlap();
       for (const method of ['checkOut', 'refund', 'checkOut', 'refund'] as const)
         await checkOut((context) => duringSale(context, () => shop.em.find(shop.Price, {})), method);
       expect(warnings).toEqual([warningAbout('checkOut'), warningAbout('refund')]);
     });
   });
 
-  describe('a transaction does not warn', () => {
+  describe('a transaction commits without a warning', () => {
     async function sellWithHook(hook: (typeof HOOKS)[number], use: (context: Context) => unknown): Promise<void> {
       await shop.reset();
       let hasRun = false;

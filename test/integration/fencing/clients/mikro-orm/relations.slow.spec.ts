@@ -2,14 +2,18 @@
 // transaction, with MikroORM's default options.
 import type { EntityManager, EntityName, FilterQuery, MikroORM } from '@mikro-orm/postgresql';
 import { fencedTransaction, mikroOrmTransactions } from 'nestjs-locked/fencing';
+import { allowWarnings } from '../../../../support/allow-warnings.js';
 import { useBank } from '../../../../support/fencing/bank.fixture.js';
 import { createLocker } from '../../../../support/fencing/leases.fixture.js';
 import { type Driver, importDriver, MAJOR_VERSIONS } from '../../../../support/fencing/mikro-orm/versions.fixture.js';
+import { Gate } from '../../../../support/gate.js';
+import { refusalOf } from '../../../../support/refusal-of.js';
 import { defineEntities, type Entities, READ_ROWS, RESET, TABLES } from './relations.entities.js';
 
 type Run = <T>(work: () => Promise<T>) => Promise<T>;
 type Scenario = (run: Run) => Promise<unknown>;
 
+allowWarnings(/while locked calls of that request overlapped/);
 const bank = useBank('postgres');
 
 describe.each(MAJOR_VERSIONS)('like em.transactional() of MikroORM %s, a fenced transaction', (version) => {
@@ -182,4 +186,30 @@ describe.each(MAJOR_VERSIONS)('like em.transactional() of MikroORM %s, a fenced 
 
     expect(result).toBe('{"outcome":"deleted","tags":[2]}');
   });
+
+  it("deletes an item of the request's many-to-many collection", () =>
+    expectSameOutcome(async (run) => {
+      const { tags } = await load(Order, 1, 'tags.orders' as never);
+      await run(() => em.remove(tags[0]!).flush());
+    }));
+
+  it("but refuses a change to the links of the request's entity", async () => {
+    const unlink: Scenario = async (run) => {
+      const { tags } = await load(Order, 1, 'tags');
+      await run(async () => tags.removeAll());
+    };
+    await expect(observe(unlink, runFenced)).rejects.toMatchObject(refusalOf('fencing-request-entity'));
+  });
+
+  it('accepts a change that the request makes during its next call of using()', () =>
+    driver.RequestContext.create(em, async () => {
+      await em.execute(RESET);
+      const { tags } = await load(Order, 1, 'tags');
+      const gate = new Gate();
+      const [first, second] = [runFenced(() => Promise.resolve()), runFenced(() => gate.pass())];
+      await Promise.all([first, gate.entered]);
+      tags.removeAll();
+      gate.open();
+      await expect(second).resolves.toBeUndefined();
+    }));
 });

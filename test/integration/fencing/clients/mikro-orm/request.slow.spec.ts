@@ -2,6 +2,8 @@ import { jest } from '@jest/globals';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
 import { useBank } from '../../../../support/fencing/bank.fixture.js';
 import { addFilter, MAJOR_VERSIONS } from '../../../../support/fencing/mikro-orm/versions.fixture.js';
+import { refusalOf } from '../../../../support/refusal-of.js';
+import { describeChanges } from './request/describe-changes.js';
 import { describeMerge } from './request/describe-merge.js';
 import type { Application, Setup } from './request/wallet.application.js';
 import { TABLES } from './request/wallet.entities.js';
@@ -10,6 +12,15 @@ const bank = useBank('postgres', TABLES);
 
 describe.each(MAJOR_VERSIONS)('a fenced transaction of MikroORM %s', (version) => {
   const warnings = captureWarnings() as string[];
+
+  let hasWarned = false;
+
+  /** The library warns only once about each type of entity. */
+  function expectOverlapWarning(): void {
+    const warning = expect.stringMatching(/Wallet .* while locked calls of that request overlapped/);
+    expect(warnings.splice(0)).toEqual(hasWarned ? [] : [warning]);
+    hasWarned = true;
+  }
 
   afterEach(() => expect(warnings).toEqual([]));
 
@@ -30,6 +41,7 @@ describe.each(MAJOR_VERSIONS)('a fenced transaction of MikroORM %s', (version) =
     afterAll(() => app.close());
 
     if (setup !== 'useContext: false') describeMerge(serve);
+    describeChanges(serve, expectOverlapWarning);
 
     it("applies the request's filters", () =>
       serve(async ({ em, rootManager, Wallet, resolve, currentTransaction, readWallets }) => {
@@ -64,15 +76,19 @@ describe.each(MAJOR_VERSIONS)('a fenced transaction of MikroORM %s', (version) =
     }
 
     if (setup === 'useContext: false') {
-      it('warns about a query on the injected manager', () =>
-        serve(async ({ em, service, Wallet, currentTransaction, readWallets }) => {
+      it('refuses a write on the injected manager, and a change that is left in it', () =>
+        serve(async ({ em, service, Wallet, Payment, currentTransaction, withdraw, readWallets }) => {
           await service.run(() => currentTransaction(em).nativeUpdate(Wallet, 1, { balance: 1 }));
-          await em.count(Wallet);
-          expect(warnings).toEqual([]);
+          const write = () => em.nativeUpdate(Wallet, 2, { balance: 2 });
+          await expect(service.run(write)).rejects.toMatchObject(refusalOf('fencing-outside-write'));
 
-          await service.run(() => em.nativeUpdate(Wallet, 2, { balance: 2 }));
-          expect(warnings.splice(0)).toEqual([expect.stringMatching(/useContext: false.*unsafe/)]);
-          expect(await readWallets()).toEqual([1, 2]);
+          const create = () => em.create(Payment, { id: 2, wallet: 1 });
+          const remove = () => em.remove(em.getReference(Payment, 1));
+          for (const change of [withdraw, create, remove]) {
+            await expect(service.run<unknown>(change)).rejects.toMatchObject(refusalOf('fencing-request-entity'));
+          }
+
+          expect(await readWallets()).toEqual([1, 100]);
         }));
     }
   });

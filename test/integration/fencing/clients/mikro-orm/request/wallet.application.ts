@@ -16,6 +16,7 @@ type Core = typeof import('@mikro-orm/core');
 interface LockedService<Kept> {
   readonly kept: Kept;
   run<T>(work: () => T | Promise<T>): Promise<T>;
+  runWithoutTransaction<T>(work: () => T | Promise<T>): Promise<T>;
 }
 
 /** Defines a provider that has one dependency, and a locked method that calls its argument. */
@@ -33,6 +34,11 @@ function defineService<Dependency, Kept>(
 
     @Locked('key', { transaction: true })
     async run<T>(work: () => T | Promise<T>): Promise<T> {
+      return await work();
+    }
+
+    @Locked('plain')
+    async runWithoutTransaction<T>(work: () => T | Promise<T>): Promise<T> {
       return await work();
     }
   }
