@@ -3,6 +3,9 @@ import { LockOptionsError, LockUsageError } from '../../../core/contract/errors.
 /**
  * Connects fenced transactions to a client for PostgreSQL, MySQL or MariaDB. Functions such as `prismaTransactions()`
  * return one. Implement it to use any other client. `Tx` is the object on which the transaction's queries run.
+ *
+ * With your own implementation, a write on `client` inside a fenced transaction is refused only if `client` and `Tx` are
+ * objects of the driver `postgres`. With any other, it is neither fenced nor rolled back.
  */
 export interface TransactionClient<Tx = unknown> {
   /** The application's client or pool. `currentTransaction(client)` finds the transaction by this object. */
