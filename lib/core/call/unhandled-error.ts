@@ -11,8 +11,8 @@ const MAX_CAUSES = 5;
 interface Warning {
   readonly id: WarningId;
   readonly message: string;
-  /** The live lease whose code has started the call, and may be waiting for it. */
-  readonly holder?: { readonly isLive: boolean } | undefined;
+  /** Whether the error may have ended the work of a script, which must then not report success. */
+  readonly mayHaveEndedScript?: () => boolean;
 }
 
 /** `fatal` stands for an error that is left to Node, whatever its causes are. */
@@ -50,10 +50,9 @@ function onUnhandledRejection(reason: unknown): void {
   const error = findWarningError(reason);
 
   if (error) {
-    const { id, message, holder } = registered.get(error) as Warning;
+    const { id, message, mayHaveEndedScript } = registered.get(error) as Warning;
     warn(id, message);
-    // The holder has ended with this error, so a script must not report success.
-    if (holder && !holder.isLive) process.exitCode ??= 1;
+    if (mayHaveEndedScript?.()) process.exitCode ??= 1;
     return;
   }
 

@@ -67,4 +67,6 @@ export interface LockerContext {
   /** The upper limit on waits, except those of events. Infinite until the application begins to shut down. */
   maxWaitMs: number;
   isClosed(): boolean;
+  /** Whether the calling code is in a transaction of the application. LockModule sets it, because it knows the clients. */
+  isInTransaction?: (() => boolean) | undefined;
 }

@@ -1,5 +1,6 @@
 import type { Locker } from '../../core/locker.js';
 import { LockOptionsError, LockUsageError } from '../../core/contract/errors.js';
+import { getProbe } from '../../core/locker-probe.js';
 import type { JobWork } from '../../core/recipes/once/pending-ticks.js';
 import type { CronJobLike } from '../schedule/cron-job.js';
 import { runJob, type RunJobOptions } from '../schedule/job-table.js';
@@ -155,6 +156,7 @@ export class LockService {
     Object.defineProperty(this, SELF, { value: this });
     Object.defineProperty(this, BRAND, { value: true });
     const locker = requireLocker(lockers, name);
+    getProbe(locker).context.isInTransaction ??= transactions?.isInTransaction?.bind(transactions);
     this.using = locker.using.bind(locker);
     this.acquire = locker.acquire.bind(locker);
     this.tryAcquire = locker.tryAcquire.bind(locker);

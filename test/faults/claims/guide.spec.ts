@@ -146,7 +146,7 @@ describe('the edit lock of the guide, on two instances', () => {
   });
 
   it('guard() rejects a former claim, and is not affected by a newer lease on the key', async () => {
-    const locker = await lockers.open(redis.url, { strict: { allow: ['fencing-guard-outside-transaction'] } });
+    const locker = await lockers.open(redis.url);
     const table = 'claim_fences';
     await database.query(fenceTableDdl('postgres', table));
     const check = (fence: Parameters<typeof guard>[0]) =>

@@ -5,6 +5,7 @@ import { Pool } from 'pg';
 import { type FenceExecutor, fenceTableDdl, type guard as Guard } from '../../../lib/fencing/index.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
 import { ENGINES } from '../../support/fencing/bank.fixture.js';
+import { createLocker } from '../../support/fencing/leases.fixture.js';
 import { startMysql } from '../../support/servers/mysql-server.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
 
@@ -41,6 +42,8 @@ async function openMysql2(url: string, method: 'query' | 'execute'): Promise<Cli
 }
 
 type Clients = readonly (readonly [name: string, open: (url: string) => Promise<Client>])[];
+
+const OUTSIDE = /guard\(\) ran outside a transaction/;
 
 const PG: Clients = [['pg', openPg]];
 const MYSQL2: Clients = [
@@ -84,18 +87,22 @@ describe.each(ENGINES)('guard() on %s', (engine) => {
       await client.close();
     });
 
-    it('warns once per call site if the connection has no transaction, and still checks the token', async () => {
-      for (let i = 0; i < 2; i++) await check(client.onConnection);
-      expect(warnings).toEqual([expect.stringMatching(/outside a transaction.*outside-transaction\.slow\.spec\.ts/)]);
-      await guard(token(5n), client.onConnection, options);
-      expect(warnings).toHaveLength(2);
+    it('throws if the connection has no transaction, and still checks the token', async () => {
+      await expect(check(client.onConnection)).rejects.toThrow(OUTSIDE);
       await expect(guard(token(4n), client.onConnection, options)).rejects.toMatchObject({ code: 'LOCK_STALE_TOKEN' });
     });
 
-    it('warns if the check runs on the pool while the transaction is on another connection', async () => {
+    it('warns once per call site instead, if the Locker of a lease allows that', async () => {
+      const lease = await createLocker({ strict: { allow: ['fencing-guard-outside-transaction'] } }).acquire(storeKey);
+      for (let i = 0; i < 2; i++) await guard(lease, client.onConnection, options);
+      expect(warnings).toEqual([expect.stringMatching(/outside a transaction.*outside-transaction\.slow\.spec\.ts/)]);
+      await guard(lease, client.onConnection, options);
+      expect(warnings).toHaveLength(2);
+    });
+
+    it('throws if the check runs on the pool while the transaction is on another connection', async () => {
       await client.control('BEGIN');
-      await check(client.onPool);
-      expect(warnings).toHaveLength(1);
+      await expect(check(client.onPool)).rejects.toThrow(OUTSIDE);
     });
 
     it('does not warn in a transaction or a savepoint, and leaves the transaction open', async () => {
@@ -114,13 +121,9 @@ describe.each(ENGINES)('guard() on %s', (engine) => {
       expect(warnings).toEqual([]);
     });
 
-    it('sends only the check in production', async () => {
+    it('throws in production too', async () => {
       jest.replaceProperty(process, 'env', { ...process.env, NODE_ENV: 'production' });
-      const execute = jest.fn(client.onConnection);
-      await check(client.onConnection);
-      await check(execute);
-      expect(execute).toHaveBeenCalledTimes(1);
-      expect(warnings).toEqual([]);
+      await expect(check(client.onConnection)).rejects.toThrow(OUTSIDE);
     });
 
     it('reports a lost connection as an error, without a warning', async () => {

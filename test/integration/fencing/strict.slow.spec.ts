@@ -144,12 +144,12 @@ describe('strict on PostgreSQL', () => {
   });
 
   it('refuses a write on the DataSource without joinRepositories', () =>
-    expectOnlyStrictRefuses('fencing-outside-write', {}, (app) =>
+    expectOnlyStrictRefuses('fencing-outside-write', { joinRepositories: false }, (app) =>
       app.run(() => add(currentTransaction(), 1).then(() => caught(add(dataSource, 2)))),
     ));
 
   it('also refuses the slower branch of a Promise.all() with such writes', async () => {
-    const app = await start();
+    const app = await start({ joinRepositories: false });
     let slower!: Promise<unknown>;
     const call: Promise<unknown> = caught(
       app.run(() => Promise.all([add(dataSource, 1), (slower = call.then(() => add(dataSource, 2)))])),

@@ -37,6 +37,28 @@ async function failBeside(task, transact = run) {
 /** Is refused, because the inner lock would be released before COMMIT. */
 const writeUnderInnerLock = () => locker.using('inner', () => pool.query(WRITE));
 
+/** Runs `work` in a transaction of MikroORM, which the application has not registered. */
+async function inUnfencedTransaction(work) {
+  const { Locked, LockModule } = await import('nestjs-locked');
+  const { NestFactory } = await import('@nestjs/core');
+  const { MikroORM } = await import('@mikro-orm/postgresql');
+  const orm = await MikroORM.init({ clientUrl: url, entities: [], discovery: { warnWhenNoEntities: false } });
+
+  class Shop {
+    async sell() {
+      await pool.query(WRITE);
+    }
+  }
+
+  const descriptor = Object.getOwnPropertyDescriptor(Shop.prototype, 'sell');
+  Object.defineProperty(Shop.prototype, 'sell', Reflect.decorate([Locked('a')], Shop.prototype, 'sell', descriptor));
+  const imports = [LockModule.forRoot({ backend: memory({ singleProcess: true }) })];
+  const providers = [Shop, { provide: 'em', useValue: orm.em }];
+  const app = await NestFactory.createApplicationContext({ module: class {}, imports, providers }, { logger: false });
+  await orm.em.transactional(() => work(app.get(Shop)));
+  await Promise.all([app.close(), orm.close()]);
+}
+
 const SCENARIOS = {
   'a running write': () => failBeside(() => pool.query(WRITE)),
   'a later write': () => failBeside((_, ended) => ended.then(() => pool.query(WRITE))),
@@ -67,6 +89,9 @@ const SCENARIOS = {
     console.log(`call: ${await call.catch(({ code }) => code)}`);
     void task.then(String);
   },
+
+  'a lock in an unfenced transaction': () => inUnfencedTransaction((shop) => void shop.sell()),
+  'an awaited lock in an unfenced transaction': () => inUnfencedTransaction((shop) => shop.sell()),
 
   'its own refusal': () => run(writeUnderInnerLock),
   'a refusal that it has caught': () => run(() => writeUnderInnerLock().catch(String)),

@@ -26,12 +26,18 @@ describe('a task that nobody awaits does not end the process', () => {
     const lines = ['The process lives', 'call: LOCK_USAGE', 'warning: fencing-call-failed'];
     expect(await run('a refusal that also fails the call')).toMatchObject({ code: 0, lines });
   });
+
+  it('with a lock in an unfenced transaction, which only sets the exit code', async () => {
+    const lines = ['The process lives', 'warning: fencing-call-failed'];
+    expect(await run('a lock in an unfenced transaction')).toMatchObject({ code: 1, lines });
+  });
 });
 
 it.each([
   ['its own refusal', 'taken after BEGIN'],
   ['a refusal that it has caught', 'taken after BEGIN'],
   ['an error that wraps a refusal', 'Error: wrapped'],
+  ['an awaited lock in an unfenced transaction', 'acquires its lock inside a transaction'],
   ['another error of a task', 'Error: another failure'],
 ])('a script exits with 1 after %s', async (scenario, message) => {
   const { code, lines, output } = await run(scenario);

@@ -7,6 +7,7 @@ import { DataSource } from 'typeorm';
 import { Locked, LockModule, memory, UseLock } from 'nestjs-locked';
 import { sqliteDriver } from '../../support/clients/sqlite-engines.js';
 import { isNestJs10StartupLine } from '../../support/nestjs-version.js';
+import { refusalOf } from '../../support/refusal-of.js';
 
 interface StartupWarning {
   readonly id: string;
@@ -17,11 +18,11 @@ interface StartupWarning {
 afterEach(() => jest.restoreAllMocks());
 
 /** Starts an application under `strict`, and returns its process warnings, which must also have been logged. */
-async function boot(...controllers: Type[]): Promise<StartupWarning[]> {
+async function boot(controllers: Type[], allow: string[] = []): Promise<StartupWarning[]> {
   const log = jest.spyOn(Logger.prototype, 'warn').mockImplementation(() => undefined);
   const emit = jest.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
   const dataSource = new DataSource({ type: 'better-sqlite3', database: ':memory:', driver: sqliteDriver() });
-  const imports = [LockModule.forRoot({ backend: memory(), strict: true })];
+  const imports = [LockModule.forRoot({ backend: memory(), strict: { allow } })];
   const providers = [{ provide: DataSource, useValue: dataSource }];
   const app = await Test.createTestingModule({ imports, controllers, providers }).compile();
   await app.init();
@@ -66,7 +67,7 @@ it('warns at startup about the locked methods that receive an Observable', async
     async helper(_rows: Observable<string>): Promise<void> {}
   }
 
-  expect(await boot(Imports, Uploads)).toEqual([
+  expect(await boot([Imports, Uploads])).toEqual([
     {
       id: 'module-observable-argument',
       unsafe: false,
@@ -75,7 +76,7 @@ it('warns at startup about the locked methods that receive an Observable', async
   ]);
 });
 
-it('warns at startup about the handlers that have a transaction and send their own response', async () => {
+it('refuses at startup the handlers that have a transaction and send their own response', async () => {
   @Controller()
   class Orders {
     @Post('own/:id')
@@ -98,10 +99,11 @@ it('warns at startup about the handlers that have a transaction and send their o
   @Controller('gifts')
   class Gifts extends Orders {}
 
-  expect(await boot(Orders, Gifts)).toEqual([
+  await expect(boot([Orders, Gifts])).rejects.toMatchObject(refusalOf('module-reply-before-commit'));
+  expect(await boot([Orders, Gifts], ['module-reply-before-commit'])).toEqual([
     {
       id: 'module-reply-before-commit',
-      unsafe: false,
+      unsafe: true,
       message: expect.stringMatching(/: Orders\.own, Gifts\.own\. Return the result/),
     },
   ]);

@@ -155,52 +155,6 @@ describe('a dependency of forRootAsync()', () => {
   });
 });
 
-describe('a @Locked method that is called inside an open transaction', () => {
-  /** Imitates a DataSource whose manager is replaced by typeorm-transactional. */
-  const dataSource = {
-    isOpen: false,
-    createQueryRunner: () => undefined,
-    get manager() {
-      return { queryRunner: { isTransactionActive: this.isOpen } };
-    },
-  };
-  /** Imitates the TransactionHost of `@nestjs-cls/transactional`. */
-  const host = { isOpen: false, isTransactionActive: () => host.isOpen, withTransaction: () => undefined };
-
-  /** Imitates a proxy provider of nestjs-cls, which throws when it is used outside a request. */
-  const requestProxy: object = new Proxy(Object.create(null) as object, {
-    get: (_, name) => {
-      if (name === 'manager') throw new Error('there is no request');
-    },
-  });
-
-  it.each([
-    ['TypeORM', dataSource],
-    ['nestjs-cls', host],
-  ])('warns once, but not for a reentrant call: %s', async (_, transactions) => {
-    const providers = [
-      Orders,
-      { provide: 'transactions', useValue: transactions },
-      { provide: 'proxy', useValue: requestProxy },
-    ];
-    const imports = [LockModule.forRoot({ backend: memory() })];
-    const app = await Test.createTestingModule({ imports, providers }).compile();
-    await app.init();
-    const orders = app.get(Orders);
-    await orders.pay('1');
-    await app.get(LockService).using('order:2', async () => {
-      transactions.isOpen = true;
-      await orders.pay('2');
-    });
-    expect(warnings).toEqual([]);
-    await orders.pay('3');
-    await orders.pay('4');
-    expect(warnings).toEqual([expect.stringMatching(/^Orders\.pay acquires its lock inside a transaction/)]);
-    transactions.isOpen = false;
-    await app.close();
-  });
-});
-
 // NestJS itself needs the method, so this imitation hides it only from the users of DiscoveryService.
 it('fails the startup with a clear error if NestJS has no `isDependencyTreeStatic`', async () => {
   const getProviders = Reflect.get(DiscoveryService.prototype, 'getProviders');

@@ -1,16 +1,17 @@
 // Fake locks share these rules with every client. Timers imitate the parts' work.
 import { jest } from '@jest/globals';
 import { Locked, type LockError } from 'nestjs-locked';
-import { bindLocks } from 'nestjs-locked/testing';
+import { bindLocks, FakeLocks } from 'nestjs-locked/testing';
 import { PendingWork } from '../../../lib/core/util/pending-work.js';
 import { UnitOfWork } from '../../../lib/fencing/transaction/scope/unit-of-work.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
 import { Gate } from '../../support/gate.js';
+import { refusalOf } from '../../support/refusal-of.js';
 
 type Work = () => unknown;
 
 const HALF_LEASE_MS = 5_000;
-const OVERLAP = expect.stringMatching(/\.outer ran two .* at the same time\. This is unsafe/);
+const OVERLAP = expect.stringMatching(/\.outer has a joined method .* at the same time is unsafe/);
 
 const warnings = captureWarnings();
 let shop: InstanceType<ReturnType<typeof defineShop>>;
@@ -66,10 +67,18 @@ const step = (name: string, work: Work) => async () => {
 const takes = (name: string, ms: number) => step(name, () => sleep(ms));
 const inOrder = (...names: string[]) => names.flatMap((name) => [`${name} starts`, `${name} ends`]);
 
+/** Imitates a query of a client that shows them. */
+function sendQuery(): void {
+  const queries = new PendingWork();
+  UnitOfWork.current()!.connection.attach({ queries });
+  queries.start();
+  queries.end();
+}
+
 /** Runs the calls in parallel in one transaction, and lets the time pass. */
 async function runAll(createCalls: () => Promise<unknown>[], keys = ['a', 'b', 'c']): Promise<unknown> {
   const call = shop.outer(keys, () => Promise.all(createCalls())).catch((error: unknown) => error);
-  await jest.advanceTimersByTimeAsync(60_000);
+  await jest.advanceTimersByTimeAsync(200_000);
   return await call;
 }
 
@@ -109,6 +118,40 @@ describe('parts with the same parent', () => {
     expect([log, warnings]).toEqual([inOrder('a', 'b'), []]);
   });
 
+  it('do not overlap, and are not refused, if one is slow with a client that hides its queries', async () => {
+    await runAll(() => [shop.part('a', takes('a', 60_000)), shop.part('b', takes('b', 1))]);
+    expect([log, warnings]).toEqual([inOrder('a', 'b'), []]);
+  });
+
+  it('do not overlap, and are not refused, if one sends no query for almost a lease length', async () => {
+    await runAll(() => (sendQuery(), [shop.part('a', takes('a', 1.9 * HALF_LEASE_MS)), shop.part('b', takes('b', 1))]));
+    expect([log, warnings]).toEqual([inOrder('a', 'b'), []]);
+  });
+
+  it('fail the call after a lease length without a query, even if it catches the refusal', async () => {
+    const refused = () => shop.part('b', takes('b', 1)).catch(() => log.push('b is refused'));
+    const result = await runAll(() => (sendQuery(), [shop.part('a', takes('a', 2.5 * HALF_LEASE_MS)), refused()]));
+    expect(result).toMatchObject(refusalOf('fencing-overlapping-parts'));
+    expect([log, warnings]).toEqual([['a starts', 'b is refused', 'a ends'], []]);
+  });
+
+  it('fail the call if they wait for each other', async () => {
+    const gate = new Gate();
+    const result = await runAll(() => [shop.part('a', () => gate.pass()), shop.part('b', () => gate.open())]);
+    expect(result).toMatchObject(refusalOf('fencing-overlapping-parts'));
+  });
+
+  it('may be more than the quota of waiters for one key', async () => {
+    const ids = Array.from({ length: 2_000 }, (_, i) => i);
+    expect(await runAll(() => ids.map((id) => shop.part('a', () => id)))).toEqual(ids);
+  });
+});
+
+describe('parts that `strict` allows to overlap', () => {
+  beforeEach(() => {
+    shop = bindLocks(new (defineShop())(), new FakeLocks({ strict: { allow: ['fencing-overlapping-parts'] } }));
+  });
+
   it('overlap with a warning after half a lease if they wait for each other', async () => {
     const gate = new Gate();
     const start = performance.now();
@@ -134,11 +177,6 @@ describe('parts with the same parent', () => {
       shop.part('b', takes('b', 1)),
     ]);
     expect([log, warnings]).toEqual([['a starts', ...inOrder('b'), 'a ends', ...inOrder('a2')], [OVERLAP]]);
-  });
-
-  it('may be more than the quota of waiters for one key', async () => {
-    const ids = Array.from({ length: 2_000 }, (_, i) => i);
-    expect(await runAll(() => ids.map((id) => shop.part('a', () => id)))).toEqual(ids);
   });
 });
 
@@ -203,8 +241,19 @@ describe('a call that waits for its turn', () => {
   });
 });
 
-it('warns about the leftover branch of a recursive method, which is no retry', async () => {
-  const late = () => sleep(100).then(() => shop.outer(['a'], () => log.push('stored')));
-  await runAll(() => [late(), Promise.reject(new Error('declined'))]);
-  expect([log, warnings]).toEqual([['stored'], [expect.stringContaining('after the rollback')]]);
+describe('the leftover branch of a recursive method, which is no retry', () => {
+  async function callAfterRollback(delayMs: number): Promise<void> {
+    const late = () => sleep(delayMs).then(() => shop.outer(['a'], () => log.push('stored')));
+    await runAll(() => [late().catch((error: unknown) => log.push(error)), Promise.reject(new Error('declined'))]);
+  }
+
+  it('is refused after the rollback', async () => {
+    await callAfterRollback(100);
+    expect([log, warnings]).toMatchObject([[refusalOf('fencing-call-after-rollback')], []]);
+  });
+
+  it('only causes a warning after a lease length, because it may be a timer that lives on', async () => {
+    await callAfterRollback(3 * HALF_LEASE_MS);
+    expect([log, warnings]).toEqual([['stored'], [expect.stringContaining('after the rollback')]]);
+  });
 });

@@ -12,12 +12,9 @@
  * apply. If a subscriber of the running `save()` calls a method on the same key, each waits for the other until the
  * timeout.
  *
- * After the transaction has failed, a leftover task can still store something:
- *
- * - A method that would have joined gets its own transaction, with an unsafe warning. `strict` allows this, because it
- *   cannot tell that call from a timer that records the failure. During the rollback, the call is refused if another
- *   method has joined. The outer method may retry itself without a warning.
- * - A write on a joined client gives a warning. `strict` refuses it for one lease length after the rollback.
+ * After the transaction has failed, `strict` refuses a leftover task's writes on the client, and its calls of a method that
+ * would have joined. One lease length after the rollback, both only cause a warning, because the task may be a timer that
+ * lives on. The outer method may always retry itself.
  */
 
 export type UnitState =

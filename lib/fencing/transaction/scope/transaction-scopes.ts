@@ -3,6 +3,7 @@ import { isInsideReentrantCall } from '../../../core/lease/joinable-lease.js';
 import { getLeaseScope, type LeaseScope, listLeases, listScopes } from '../../../core/lease/lease-scope.js';
 import { ContextSlot } from '../../../core/async-context/context-slot.js';
 import { getCaller, runAsCaller } from '../../../core/async-context/current-caller.js';
+import { runAsOwnWork } from '../../../core/async-context/hand-off.js';
 import type { Lease } from '../../../core/lease/lease.js';
 import type { LeaseSet } from '../../../core/lease/lease-set.js';
 import { isObject } from '../../../core/util/is-object.js';
@@ -103,7 +104,7 @@ export class TransactionScopes<Client, Tx> {
       const scope = new TransactionScope(client, tx, caller, outer, enclosing, unit);
 
       try {
-        return await this.#storage.run(scope, unit ? () => unit.run(work) : work);
+        return await this.#storage.run(scope, runAsOwnWork, unit ? () => unit.run(work) : work);
       } catch (error) {
         scope.hasFailed = true;
         throw toRolledBackError(error);

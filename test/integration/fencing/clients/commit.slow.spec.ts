@@ -4,6 +4,7 @@ import { captureWarnings } from '../../../support/capture-warnings.js';
 import { ENGINES, useBank } from '../../../support/fencing/bank.fixture.js';
 import { createLocker } from '../../../support/fencing/leases.fixture.js';
 import { type OpenClient, openClient } from '../../../support/fencing/open-client.mjs';
+import { refusalOf } from '../../../support/refusal-of.js';
 
 const CANNOT_COMMIT = { code: 'LOCK_USAGE', message: expect.stringContaining('cannot commit') };
 const WITHDRAW = 'UPDATE accounts SET balance = balance - 10 WHERE id = 1';
@@ -97,11 +98,14 @@ describe('the commit on PostgreSQL', () => {
     await expect(testing).rejects.toThrow('end of the test');
   });
 
-  it('works with a warning if the role cannot ask for the status of a transaction', async () => {
+  it('is refused unless `strict` allows it, if the role cannot ask for the status of a transaction', async () => {
     client = await openClient('Knex', bank.url, 1);
     await bank.query('REVOKE EXECUTE ON FUNCTION txid_status FROM PUBLIC');
     try {
-      await run((tx) => query(tx, WITHDRAW), asCustom());
+      const withdraw = (tx: object) => query(tx, WITHDRAW);
+      await expect(run(withdraw, asCustom())).rejects.toMatchObject(refusalOf('sql-txid-denied'));
+      const lease = await createLocker({ strict: { allow: ['sql-txid-denied'] } }).acquire('account:1');
+      await fencedTransaction(asCustom(), lease, withdraw);
     } finally {
       await bank.query('GRANT EXECUTE ON FUNCTION txid_status TO PUBLIC');
     }

@@ -2,6 +2,7 @@ import { jest } from '@jest/globals';
 import { type EntityManager, EntitySchema, MikroORM, RequestContext } from '@mikro-orm/postgresql';
 import { type INestApplicationContext, Injectable, Logger, Module, type ModuleMetadata } from '@nestjs/common';
 import { Interval } from '@nestjs/schedule';
+import { Test } from '@nestjs/testing';
 import { drizzle, type NodePgDatabase } from 'drizzle-orm/node-postgres';
 import { Kysely, SqliteDialect } from 'kysely';
 import Database from 'libsql';
@@ -10,11 +11,12 @@ import { Client, Pool } from 'pg';
 import postgres, { type TransactionSql } from 'postgres';
 import { Locked, type LockModuleOptions, LockService, memory } from 'nestjs-locked';
 import * as fencing from 'nestjs-locked/fencing';
-import { bindLocks } from 'nestjs-locked/testing';
+import { bindLocks, provideFakeLocks } from 'nestjs-locked/testing';
 import { allowWarnings } from '../../../support/allow-warnings.js';
 import { allowRequireOfNest, useBank } from '../../../support/fencing/bank.fixture.js';
 import { createLocker } from '../../../support/fencing/leases.fixture.js';
 import { boot } from '../../../support/nest/application.js';
+import { refusalOf } from '../../../support/refusal-of.js';
 
 allowWarnings(/\[ExceptionHandler\] LockOptionsError/);
 
@@ -25,7 +27,7 @@ const { TransactionalAdapterDrizzleOrm } = await import('@nestjs-cls/transaction
 
 const { currentTransaction, fencedTransaction, pgTransactions } = fencing;
 const WITHDRAW = 'UPDATE accounts SET balance = balance - 10 WHERE id = 1';
-const INSIDE_TRANSACTION = expect.stringMatching(/^Service\.lockOnly acquires its lock inside a transaction/);
+const INSIDE_TRANSACTION = refusalOf('module-lock-in-transaction');
 
 type Work = () => Promise<unknown>;
 
@@ -112,12 +114,10 @@ describe('the `transactions` option', () => {
     await expect(late).rejects.toThrow(/no open transaction/);
   });
 
-  it('warns about a lock that is acquired inside the transaction', async () => {
+  it('refuses a lock that is acquired inside the transaction', async () => {
     const service = await start(pgTransactions(pool));
     await service.lockOnly();
-    expect(warnings).toEqual([]);
-    await service.fenced(() => service.lockOnly());
-    expect(warnings).toEqual([INSIDE_TRANSACTION]);
+    await expect(service.fenced(() => service.lockOnly())).rejects.toMatchObject(INSIDE_TRANSACTION);
   });
 
   it('warns at startup if the fence table is missing', async () => {
@@ -252,11 +252,10 @@ describe('@nestjs-cls/transactional', () => {
     expect(await bank.balances()).toEqual([90, 100, 100]);
   });
 
-  it('refuses a fenced transaction inside @Transactional(), and warns about a lock there', async () => {
+  it('refuses a fenced transaction inside @Transactional(), and a lock there', async () => {
     const service = await startWithCls();
     await expect(repository.run(() => service.fenced(withdraw))).rejects.toThrow(/already open on this client/);
-    await repository.run(() => service.lockOnly());
-    expect(warnings).toEqual([INSIDE_TRANSACTION]);
+    await expect(repository.run(() => service.lockOnly())).rejects.toMatchObject(INSIDE_TRANSACTION);
   });
 });
 
@@ -308,11 +307,41 @@ describe('MikroORM', () => {
     expect(await late).toBe('ran');
   });
 
-  it('warns about a lock inside em.transactional(), without being registered', async () => {
+  it('refuses a lock inside em.transactional(), without being registered', async () => {
     const service = await start(pgTransactions(pool), { providers: [{ provide: 'em', useValue: em }] });
     await service.lockOnly();
-    expect(warnings).toEqual([]);
-    await em.transactional(() => service.lockOnly());
-    expect(warnings).toEqual([INSIDE_TRANSACTION]);
+    await expect(em.transactional(() => service.lockOnly())).rejects.toMatchObject(INSIDE_TRANSACTION);
+  });
+
+  describe('in a test between em.begin() and em.rollback()', () => {
+    let fork: EntityManager;
+    const withdraw = () => fork.nativeUpdate(Account, 1, { balance: 0 });
+    const createProviders = () => [Service, { provide: 'em', useValue: fork }];
+
+    beforeEach(() => {
+      fork = em.fork();
+    });
+    afterEach(async () => {
+      await fork.rollback();
+      expect(await bank.balances()).toEqual([100, 100, 100]);
+    });
+
+    it('runs every method with fake locks', async () => {
+      const providers = [...createProviders(), ...provideFakeLocks().providers];
+      app = await Test.createTestingModule({ providers }).compile();
+      await fork.begin();
+      await app.get(Service).lockOnly();
+      expect(await app.get(Service).fenced(withdraw)).toBe(1);
+    });
+
+    it('runs a plain lock of LockModule if `strict` allows it, but no fenced method', async () => {
+      const strict = { allow: ['module-lock-in-transaction'] };
+      const transactions = fencing.mikroOrmTransactions(fork);
+      app = await boot({ providers: createProviders() }, { backend: memory(), transactions, strict });
+      await fork.begin();
+      await app.get(Service).lockOnly();
+      await expect(app.get(Service).fenced(withdraw)).rejects.toThrow(/already open on this client/);
+      expect(warnings).toEqual([expect.stringMatching(/^Service\.lockOnly acquires its lock inside/)]);
+    });
   });
 });

@@ -48,7 +48,11 @@ export const BATCH_CONTEXT_RULES = {
   },
 
   'does not merge the calls of a task that another failed transaction has left running': async (context) => {
-    const teller = await startTeller(context);
+    const teller = await startTeller({
+      ...context,
+      start: (service, options) =>
+        context.start(service, { ...options, strict: { allow: ['fencing-call-after-rollback'] } }),
+    });
     let runTask!: RunTask;
     await ignoreErrors(() => teller.transact(() => ((runTask = AsyncLocalStorage.snapshot()), decline())));
     await runTask(() => depositTogether(teller));

@@ -1,9 +1,10 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setImmediate } from 'node:timers/promises';
-import { afterCommit } from 'nestjs-locked';
+import { afterCommit, detached } from 'nestjs-locked';
 import { UnitOfWork } from '../../../../lib/fencing/transaction/scope/unit-of-work.js';
 import { defineService } from './method.rules.js';
 import { type Context, decline, DECLINED, ignoreErrors, type Rules, UNCHANGED } from './rule.js';
+import { refusalOf } from '../../refusal-of.js';
 
 /** Returns whether the transaction saw a query in flight during a read, and after it. */
 export async function watchRead({ client, start }: Context): Promise<unknown> {
@@ -73,15 +74,17 @@ export const PART_RULES = {
     expect(await database.balances()).toEqual(UNCHANGED);
   },
 
-  'warns about a call that would have joined a failed transaction, but not about a retry': async (context) => {
+  'refuses a call that would have joined a failed transaction, but not a retry or a detached call': async (context) => {
     const { client, database, start, takeWarnings } = context;
     const service = await start(defineService());
     const runTask = await failAndLeaveTask(service);
     await runTask(() => service.outer(() => client.write(1, 0)));
     await runTask(() => service.inner('other', () => client.write(2, 0)));
+    const late = () => service.inner('b', () => client.write(3, 0));
+    await expect(runTask(late)).rejects.toMatchObject(refusalOf('fencing-call-after-rollback'));
+    expect(await database.balances()).toEqual([0, 0, 100]);
+    await runTask(() => detached(late));
     expect(takeWarnings()).toEqual([]);
-    await runTask(() => service.inner('b', () => client.write(3, 0)));
-    expect(takeWarnings()).toEqual([expect.stringMatching(/\.outer left a task.*\.inner after the rollback.*unsafe/)]);
     expect(await database.balances()).toEqual([0, 0, 0]);
   },
 

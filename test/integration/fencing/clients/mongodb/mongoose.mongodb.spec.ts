@@ -1,5 +1,5 @@
 import { jest } from '@jest/globals';
-import { type INestApplicationContext, Injectable, Logger, Module } from '@nestjs/common';
+import { type INestApplicationContext, Injectable, Module } from '@nestjs/common';
 import { EventEmitter2, EventEmitterModule } from '@nestjs/event-emitter';
 import { type ClientSession, type Connection, mongo, Schema } from 'mongoose';
 import { afterCommit, Locked, memory } from 'nestjs-locked';
@@ -9,6 +9,7 @@ import { Gate } from '../../../../support/gate.js';
 import { boot } from '../../../../support/nest/application.js';
 import { MongodbReplicaSet } from '../../../../support/servers/mongodb-replica-set.js';
 import { useFencing } from './fencing.fixture.js';
+import { refusalOf } from '../../../../support/refusal-of.js';
 
 @Injectable()
 class Shop {
@@ -190,16 +191,14 @@ describe('Mongoose', () => {
   });
 
   it.each([false, true])(
-    'warns about a lock inside connection.transaction(), with transactionAsyncLocalStorage: %s',
+    'refuses a lock inside connection.transaction(), with transactionAsyncLocalStorage: %s',
     async (transactionAsyncLocalStorage) => {
-      const warn = jest.spyOn(Logger.prototype, 'warn').mockImplementation(() => undefined);
       const connection = fixture.connectMongoose({ transactionAsyncLocalStorage });
       app = await boot({ providers: [Seats, { provide: 'connection', useValue: connection }] });
       const seats = app.get(Seats);
       await seats.book();
-      expect(warn).not.toHaveBeenCalled();
-      await connection.transaction(() => seats.book());
-      expect(warn.mock.calls).toEqual([[expect.stringMatching(/^Seats\.book acquires its lock inside a transaction/)]]);
+      const call = connection.transaction(() => seats.book());
+      await expect(call).rejects.toMatchObject(refusalOf('module-lock-in-transaction'));
     },
   );
 });

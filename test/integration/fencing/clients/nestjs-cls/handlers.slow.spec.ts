@@ -56,11 +56,20 @@ describe.each(listClients('postgres').filter((name) => name.includes('cls')))('a
     });
   }
 
-  beforeEach(async () => {
-    client = await openClient(name, bank.url, 3);
-    const options = { backend: memory(), transactions: client.transactions };
+  async function start(allow: string[] = []): Promise<void> {
+    const options = { backend: memory(), transactions: client.transactions, strict: { allow } };
     app = await boot({ imports: [EventEmitterModule.forRoot()], providers: [Service] }, options);
     service = app.get(Service);
+  }
+
+  async function allowInnerLocks(): Promise<void> {
+    await app.close();
+    await start(['module-lock-in-transaction']);
+  }
+
+  beforeEach(async () => {
+    client = await openClient(name, bank.url, 3);
+    await start();
   });
   afterEach(async () => {
     await app.close();
@@ -134,6 +143,7 @@ describe.each(listClients('postgres').filter((name) => name.includes('cls')))('a
   });
 
   it('differs from an awaited call on another key, which joins the transaction', async () => {
+    await allowInnerLocks();
     const publishing = service.fenced(async () => {
       await service.unfenced(2, () => client.write(2, 0));
       throw new Error('declined');
@@ -143,6 +153,7 @@ describe.each(listClients('postgres').filter((name) => name.includes('cls')))('a
   });
 
   it('differs from the slower branch of a method that has failed, whose write is refused', async () => {
+    await allowInnerLocks();
     const gate = new Gate();
     let slower: Promise<unknown> | undefined;
     const publishing = service.fenced(async () => {

@@ -11,6 +11,7 @@ import {
   FIXTURE_ENGINES,
   Stock,
 } from '../../../../support/fencing/fencing.fixture.js';
+import { refusalOf } from '../../../../support/refusal-of.js';
 
 describe.each(FIXTURE_ENGINES)('fencedUpdate on %s', (engine) => {
   let fixture: FencingFixture;
@@ -82,9 +83,17 @@ describe.each(FIXTURE_ENGINES)('fencedUpdate on %s', (engine) => {
     expect(await readSold(dataSource, id)).toBe(5);
   });
 
-  it('warns if the call has several keys and none was chosen, and stores the token of the last key', async () => {
+  it('refuses a call that has several keys if none was chosen', async () => {
     const { id, key } = await createStock(dataSource);
-    await createLocker().using(['cart:1', key], async (leases) => {
+    const update = () => fencedUpdate(dataSource.manager, Stock, currentLease(), { id }, { sold: 1 });
+    const call = createLocker().using(['cart:1', key], update);
+    await expect(call).rejects.toMatchObject(refusalOf('fencing-ambiguous-token'));
+    expect(await readSold(dataSource, id)).toBe(0);
+  });
+
+  it('warns instead if `strict` allows that, and stores the token of the last key', async () => {
+    const { id, key } = await createStock(dataSource);
+    await createLocker({ strict: { allow: ['fencing-ambiguous-token'] } }).using(['cart:1', key], async (leases) => {
       await fencedUpdate(dataSource.manager, Stock, currentLease(key), { id }, { sold: 1 });
       expect(warnings).toEqual([]);
       for (const sold of [2, 3]) await fencedUpdate(dataSource.manager, Stock, currentLease(), { id }, { sold });

@@ -31,6 +31,7 @@ import {
 import { freePorts } from '../../../../support/free-ports.js';
 import { Gate } from '../../../../support/gate.js';
 import { boot } from '../../../../support/nest/application.js';
+import { refusalOf } from '../../../../support/refusal-of.js';
 
 const Line = new EntitySchema<{ id: number; deletedAt?: Date | null }>({
   name: 'line',
@@ -111,9 +112,9 @@ describe.each([true, false])('a transaction of TypeORM with joinRepositories: %s
   });
 
   it.each([
-    ['gives a method its own transaction', 'none has joined', decline, 1],
-    ['refuses a method', 'another has joined', () => bank.debit(decline), 0],
-  ])('%s during ROLLBACK if %s', async (_result, _condition, fail, expected) => {
+    ['none has joined', decline, refusalOf('fencing-call-after-rollback')],
+    ['another has joined', () => bank.debit(decline), { cause: DECLINED }],
+  ])('refuses a method during ROLLBACK if %s', async (_, fail, refusal) => {
     const gate = new Gate();
     subscribe({ beforeTransactionRollback: () => gate.pass() });
     let late: Promise<unknown> | undefined;
@@ -123,12 +124,11 @@ describe.each([true, false])('a transaction of TypeORM with joinRepositories: %s
       return fail();
     });
     await expect(call).rejects.toBe(DECLINED);
-    await late;
-    expect(await sold()).toBe(expected);
+    expect([await late, await sold()]).toMatchObject([refusal, 0]);
   });
 
-  describe.each(['ROLLBACK', 'COMMIT'])('while %s waits only for a save(), a late method commits separately', (end) => {
-    async function callLate(method: () => Promise<unknown>): Promise<number[]> {
+  describe.each(['ROLLBACK', 'COMMIT'])('while %s waits only for a save(), a late method does not join', (end) => {
+    async function callLate(method: () => Promise<unknown>): Promise<unknown[]> {
       const gate = new Gate();
       subscribe({ afterInsert: () => gate.pass() });
       let late: Promise<unknown> | undefined;
@@ -139,17 +139,21 @@ describe.each([true, false])('a transaction of TypeORM with joinRepositories: %s
         return end === 'COMMIT' ? 'done' : decline();
       });
       expect(await caught(call)).toBe(end === 'COMMIT' ? 'done' : DECLINED);
-      expect(await late).toMatchObject({ affected: 1 });
-      return [await sold(), await dataSource.manager.count(Line)];
+      return [await late, await sold(), await dataSource.manager.count(Line)];
     }
 
     it.each([
       ['on the same key', () => callLate(() => bank.credit(write))],
       ['with `wait: 0`', () => callLate(() => bank.withoutWait('b', write))],
       ['under an enclosing lock', () => locks.using('a', () => callLate(() => bank.withoutWait('a', write)))],
-      ['under a lock of its task', () => callLate(() => locks.using('c', () => bank.withoutWait('c', write)))],
-    ])('%s', async (_, run) => {
-      expect(await run()).toEqual([1, end === 'COMMIT' ? 1 : 0]);
+    ])('%s, and is refused only after a failure', async (_, run) => {
+      const refused = [refusalOf('fencing-call-after-rollback'), 0, 0];
+      expect(await run()).toMatchObject(end === 'COMMIT' ? [{ affected: 1 }, 1, 1] : refused);
+    });
+
+    it('under a lock of its task, and commits separately', async () => {
+      const outcome = await callLate(() => locks.using('c', () => bank.withoutWait('c', write)));
+      expect(outcome).toMatchObject([{ affected: 1 }, 1, end === 'COMMIT' ? 1 : 0]);
     });
 
     it('before a later call on its key', async () => {
@@ -177,13 +181,21 @@ describe.each([true, false])('a transaction of TypeORM with joinRepositories: %s
     expect([await sold(), log, warnings]).toEqual([0, [3], []]);
   });
 
-  it.each<[string, () => Promise<unknown>]>([
-    ['a joined call', () => bank.credit(write)],
-    ['a save()', () => manager().save(Line, { id: 1 })],
-  ])('rejects %s that ROLLBACK has waited for, so that its caller stores nothing more', async (_, start) => {
+  it('rejects a joined call that ROLLBACK has waited for, so that its caller stores nothing more', async () => {
     let branch!: Promise<unknown>;
-    await caught(bank.transfer(() => Promise.all([(branch = start().then(write)), decline()])));
+    await caught(bank.transfer(() => Promise.all([(branch = bank.credit(write).then(write)), decline()])));
     expect([await caught(branch), await sold(), warnings]).toMatchObject([{ cause: DECLINED }, 0, []]);
+  });
+
+  it("lets a save() that ROLLBACK has waited for resolve only if its caller's next write is refused", async () => {
+    let branch!: Promise<unknown>;
+    const save = () => manager().save(Line, { id: 1 });
+    await caught(bank.transfer(() => Promise.all([(branch = save().then(write)), decline()])));
+    const expected = joins
+      ? [refusalOf('fencing-write-after-rollback'), [expect.stringContaining('was rolled back too')]]
+      : [{ cause: DECLINED }, []];
+    expect([await caught(branch), warnings]).toMatchObject(expected);
+    expect([await sold(), await dataSource.manager.count(Line)]).toEqual([0, 0]);
   });
 
   it('stops waiting after one lease length, and refuses the queries and inner calls that follow', async () => {
@@ -340,7 +352,12 @@ describe.each([true, false])('a transaction of TypeORM with `strict: false` and 
       /lockOnly acquires its lock inside/,
       INNER_LOCK,
     ],
-    ['a write under once()', (round) => bank.debit(() => locks.once(`c:${round}`, write)), INNER_LOCK],
+    [
+      'a write under once()',
+      (round) => bank.debit(() => locks.once(`c:${round}`, write)),
+      ...(joins ? [/once\(\) was called inside/] : []),
+      INNER_LOCK,
+    ],
     [
       "a write on the caller's transaction",
       () => dataSource.transaction((outer) => bank.debit(() => sell(outer))),
