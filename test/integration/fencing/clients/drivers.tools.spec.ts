@@ -1,3 +1,8 @@
+import { eq } from 'drizzle-orm';
+import type { NodePgDatabase } from 'drizzle-orm/node-postgres';
+import { integer, pgTable } from 'drizzle-orm/pg-core';
+import { detached } from 'nestjs-locked';
+import type { Pool } from 'pg';
 import type Postgres from 'postgres';
 import * as fencing from '../../../../lib/fencing/index.js';
 import { installNode } from '../../../../scripts/support/other-node.mjs';
@@ -87,7 +92,33 @@ it('says that Sequelize 7 is not supported', async () => {
   await sequelize.close();
 });
 
-it('runs fenced transactions on PGlite, also after an idle one', async () => {
-  const output = 'LOCK_LOST 100\ncommitted 90\ndeclined 90\nLOCK_STALE_TOKEN 90\n';
+it('refuses the writes of Drizzle on a driver that it does not know, also saved ones and those of an inner transaction', async () => {
+  const { drizzle } = (await importFrom('clients', 'drizzle-orm/pglite')) as { drizzle: (config: object) => NodePgDatabase };
+  const pg = await openClient('the plain driver', bank.url, 3);
+  // PGlite has only one connection, so a pool imitates its interface.
+  const imitate = (target: object) => ({ query: (text: string, values: unknown[]) => (target as Pool).query(text, values) });
+  const transaction = (work: (tx: object) => Promise<unknown>) => pg.transactions.transaction((tx) => work(imitate(tx)));
+  const db = drizzle({ client: { ...imitate(pg.transactions.client), transaction } });
+  const accounts = pgTable('accounts', { id: integer(), balance: integer() });
+  const write = (on: Pick<NodePgDatabase, 'update'>, id: number) => on.update(accounts).set({ balance: 0 }).where(eq(accounts.id, id));
+  const saved = write(db, 1).prepare('saved');
+  const run = (work: (tx: Pick<NodePgDatabase, 'update' | 'transaction'>) => PromiseLike<unknown>) =>
+    createLocker().using('key', (lease) => fencing.fencedTransaction(fencing.drizzleTransactions(db), lease, async (tx) => await work(tx)));
+
+  try {
+    for (const work of [() => write(db, 1), () => saved.execute(), () => db.transaction((inner) => write(inner, 1))]) {
+      await expect(run(work)).rejects.toMatchObject(refusalOf('fencing-outside-write'));
+    }
+
+    await run((tx) => tx.transaction((savepoint) => write(savepoint, 2)));
+    await run(() => detached(async () => await write(db, 3)));
+    expect(await bank.balances()).toEqual([100, 0, 0]);
+  } finally {
+    await pg.close();
+  }
+});
+
+it('runs fenced transactions on PGlite, also after an idle one, and refuses a write on the database', async () => {
+  const output = 'LOCK_LOST 100\ncommitted 90\ndeclined 90\nLOCK_USAGE 90\nLOCK_STALE_TOKEN 90\n';
   expect(await runChild('pglite')).toEqual({ code: 0, output });
 }, 90_000);

@@ -1,5 +1,6 @@
 // Writes on a registered client that does not join its fenced transactions.
 import type { EntityManager } from '@mikro-orm/postgresql';
+import type { Propagation, TransactionHost } from '@nestjs-cls/transactional';
 import type { Knex } from 'knex';
 import type { Kysely } from 'kysely';
 import type { Pool as MysqlPool } from 'mysql2/promise';
@@ -194,6 +195,19 @@ describe('on PostgreSQL', () => {
     });
   });
 
+  describe('a TransactionHost', () => {
+    const { run, expectRefused } = useClient('Drizzle and nestjs-cls', bank);
+
+    it.each(['REQUIRES_NEW', 'NOT_SUPPORTED'])('refuses a write under %s, except in detached()', async (propagation) => {
+      const host = client.txHost as TransactionHost;
+      const write = () => host.withTransaction(propagation as Propagation, () => client.write(1, 0));
+      await expectRefused(write);
+
+      await expect(run(() => detached(write).then(() => Promise.reject(DECLINED)))).rejects.toBe(DECLINED);
+      expect(await bank.balances()).toEqual(WRITTEN);
+    });
+  });
+
   describe('Postgres.js', () => {
     const { run, expectRefused } = useClient('postgres.js', bank);
     const sql = () => client.transactions.client as Sql;
@@ -299,6 +313,9 @@ describe('on MariaDB', () => {
 
   describeClient('the plain driver', bank, 'currentTransaction(pool)');
   describeClient('Drizzle', bank, 'currentTransaction(db)');
+  describeClient('Kysely', bank, 'currentTransaction(db)');
+  describeClient('Knex', bank, 'currentTransaction(knex)');
+  describeClient('Sequelize', bank, '{ transaction: null }');
 
   describe('a pool of mysql2', () => {
     const { run, expectRefused } = useClient('the plain driver', bank);

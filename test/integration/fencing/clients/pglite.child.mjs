@@ -32,6 +32,7 @@ async function withdraw(options, afterwards) {
 await withdraw({ lease: 2_500, maxHold: 2_500 }, ({ signal }) => Promise.all([once(signal, 'abort'), sleep(3_000)]));
 await withdraw({});
 await withdraw({}, () => Promise.reject(new Error('declined')));
+await withdraw({}, () => db.execute('UPDATE accounts SET balance = 0'));
 await db.execute('UPDATE nestjs_locked_fences SET token = token * 2');
 await withdraw({});
 await db.$client.close();

@@ -58,6 +58,13 @@ export function describeFencedTransaction(subject: AnySubject): void {
   });
 }
 
+/** For a further way to set up a client that {@link describeFencedTransaction} covers. */
+export function describeInjectedWrites(subject: SqlSubject): void {
+  describe(`a fenced transaction with ${subject.name} on ${subject.database.engine}`, () => {
+    describeRules<TestClient, TestDatabase>(subject, 4, INJECTED_RULES);
+  });
+}
+
 /** @param readSession Returns the state of the pool's connection, which no rule may change. */
 function describeRules<Client extends TestClient, Database extends TestDatabase>(
   subject: Subject<Client, Database>,

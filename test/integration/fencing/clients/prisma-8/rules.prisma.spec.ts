@@ -1,16 +1,14 @@
 import { currentTransaction, fencedTransaction, joinTransactions, pgTransactions } from 'nestjs-locked/fencing';
 import type pg from 'pg';
-import { describeFencedTransaction } from '../../../../support/fencing/rules/describe-fenced-transaction.js';
+import { describeFencedTransaction, describeInjectedWrites } from '../../../../support/fencing/rules/describe-fenced-transaction.js';
 import type { SqlClient } from '../../../../support/fencing/rules/rule.js';
 import { operateWithSql, useSqlDatabase } from '../../../../support/fencing/rules/sql.fixture.js';
-import { createPool, openDb, read, write } from './prisma-8.fixture.js';
+import { createDb, createPool, type Db, openDb, read, write } from './prisma-8.fixture.js';
 
 const database = useSqlDatabase('postgres');
 
 /** Reads, writes and inserts on the injected client. The transaction itself, and so its raw SQL, is that of pg. */
-async function open(max: number): Promise<SqlClient> {
-  const pool = joinTransactions(createPool(database.url, { max }));
-  const db = await openDb(pool);
+function createClient(pool: pg.Pool, db: Db): SqlClient {
   const transactions = pgTransactions(pool);
   return {
     ...operateWithSql((tx, sql) => (tx as pg.PoolClient).query(sql)),
@@ -25,4 +23,20 @@ async function open(max: number): Promise<SqlClient> {
   };
 }
 
-describeFencedTransaction({ name: 'Prisma 8', database, open });
+describeFencedTransaction({
+  name: 'Prisma 8',
+  database,
+  async open(max) {
+    const pool = joinTransactions(createPool(database.url, { max }));
+    return createClient(pool, await openDb(pool));
+  },
+});
+
+describeInjectedWrites({
+  name: 'Prisma 8 and a plain pool',
+  database,
+  async open(max) {
+    const pool = createPool(database.url, { max });
+    return createClient(pool, createDb({ pg: pool }));
+  },
+});

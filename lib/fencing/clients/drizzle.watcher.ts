@@ -1,0 +1,65 @@
+/*
+ * Checks the queries of Drizzle for writes outside a fenced transaction, on a driver that has no watcher of its own, such
+ * as PGlite. Every query is a prepared one, which refers to the driver's object for the pool or for its transaction.
+ */
+
+import { getCaller } from '../../core/async-context/current-caller.js';
+import { addInterceptor, intercept, type Method } from '../../core/util/intercept.js';
+import { checkInternals } from '../transaction/client/internals.js';
+import type { Methods } from '../transaction/client/transaction-client.js';
+import type { StatementMonitor } from '../transaction/statements/statement.monitor.js';
+import { checkOutsideWrite, guardSource } from './outside-write.check.js';
+
+interface PreparedQuery {
+  readonly client: object;
+  readonly queryString: string;
+}
+
+type Session = Methods<'prepareQuery', PreparedQuery> & { readonly client: object };
+
+const CONSEQUENCE = 'a write outside the transaction is not refused';
+
+/** The session of the database, for the driver's pool and for each of its transactions that is not fenced. */
+const sources = new WeakMap<object, Session>();
+
+const getSession = (db: unknown): Session => (db as { session: Session }).session;
+
+/** Returns a query of the database, unless it lacks a member that the check needs. */
+export function findPreparedQuery(db: object): PreparedQuery | undefined {
+  if (!checkInternals('Drizzle', db, ['session.prepareQuery', 'session.transaction'], CONSEQUENCE)) return undefined;
+  const query = getSession(db).prepareQuery({ sql: '', params: [] });
+  return checkInternals('Drizzle', query, ['client', 'queryString', 'execute'], CONSEQUENCE) ? query : undefined;
+}
+
+export function guardQueries(db: object, tx: object, monitor: StatementMonitor, advice: string): void {
+  const query = findPreparedQuery(db);
+  if (!query) return;
+  const session = getSession(db);
+
+  if (!sources.has(session.client)) watchSession(session);
+  sources.delete(getSession(tx).client);
+  intercept(Object.getPrototypeOf(query) as object, 'execute', checkQuery);
+  guardSource(monitor, session, advice);
+}
+
+function watchSession(session: Session): void {
+  sources.set(session.client, session);
+
+  addInterceptor(session, 'transaction', ([work, ...rest]: [Method, ...unknown[]], begin) => {
+    const runWatched = (tx: unknown): unknown => {
+      sources.set(getSession(tx).client, session);
+      return work(tx);
+    };
+
+    return begin(runWatched, ...rest);
+  });
+}
+
+function checkQuery(args: unknown[], execute: Method, self: unknown): unknown {
+  return getCaller() ? executeChecked(self as PreparedQuery, () => execute(...args)) : execute(...args);
+}
+
+async function executeChecked(query: PreparedQuery, execute: () => unknown): Promise<unknown> {
+  checkOutsideWrite(sources.get(query.client), undefined, query.queryString);
+  return await execute();
+}
