@@ -21,8 +21,8 @@ import { type Configuration, expectNoDifferences, TIMEOUT_MS } from './run-diffe
 
 /** The configurations besides the registered clients, by title. */
 const CONFIGURATIONS: Record<string, Configuration> = {
-  'TypeORM with joinRepositories': { client: 'TypeORM', usesInjected: true, moduleOptions: { joinRepositories: true } },
-  TypeORM: { client: 'TypeORM' },
+  'TypeORM with joinRepositories': { client: 'TypeORM', usesInjected: true },
+  TypeORM: { client: 'TypeORM', moduleOptions: { joinRepositories: false } },
   ...(IS_FULL_RUN && {
     'a custom client': { client: 'a custom client' },
     "MikroORM's injected manager": { client: 'MikroORM', usesInjected: true },

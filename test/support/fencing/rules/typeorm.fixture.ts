@@ -21,19 +21,24 @@ function getOptions({ engine, url }: TestDatabase, poolSize: number): DataSource
   return { ...(engine === 'sqlite' ? file : server), entities: [Account] } as DataSourceOptions;
 }
 
-/** Returns TypeORM without and with `joinRepositories`. */
-export function typeOrmClients<Database extends TestDatabase>(database: Database): Subject<SqlClient, Database>[] {
+/**
+ * Returns TypeORM with `joinRepositories: false`, and with its default.
+ *
+ * @param createSource Creates the DataSource of another version.
+ */
+export function typeOrmClients<Database extends TestDatabase>(database: Database, createSource = (options: DataSourceOptions) => new DataSource(options)): Subject<SqlClient, Database>[] {
   const withText = operateWithSql((tx, sql) => (tx as EntityManager).query(sql));
   return [false, true].map((joinRepositories) => ({
     name: joinRepositories ? 'TypeORM and joinRepositories' : 'TypeORM',
     database,
     async open(poolSize) {
-      const source = await new DataSource(getOptions(database, poolSize)).initialize();
+      const source = await createSource(getOptions(database, poolSize)).initialize();
       const accounts = () => (joinRepositories ? source : currentTransaction()).getRepository(Account);
+      const switches = joinRepositories ? {} : { joinRepositories };
       return {
         ...withText,
-        module: { options: { joinRepositories }, providers: [{ provide: DataSource, useValue: source }] },
-        transact: (held, work, options) => fencedTransaction(source, held, { ...options, joinRepositories }, work),
+        module: { options: switches, providers: [{ provide: DataSource, useValue: source }] },
+        transact: (held, work, options) => fencedTransaction(source, held, { ...options, ...switches }, work),
         transactUnfenced: (work) => source.transaction(work),
         current: () => currentTransaction(),
         listEndings(end) {
@@ -42,6 +47,7 @@ export function typeOrmClients<Database extends TestDatabase>(database: Database
         },
         read: async (id) => (await accounts().findOneByOrFail({ id })).balance,
         write: (id, balance) => accounts().update(id, { balance }),
+        writeInjected: (id, balance) => source.getRepository(Account).update(id, { balance }),
         close: () => source.destroy(),
       };
     },

@@ -1,3 +1,4 @@
+import assert from 'node:assert';
 import type { Pool } from 'pg';
 import {
   BaseEntity,
@@ -130,6 +131,14 @@ describe.each(FIXTURE_ENGINES)("TypeORM's repositories in a fenced transaction o
         expect.stringMatching(/Shop\.sell\d+ wrote .*unsafe.*joinRepositories.*currentTransaction/),
       ]);
     });
+  });
+
+  it('join under a claim too', async () => {
+    const result = await createLocker().claim(`stock:${id}`, { owner: 'alice', ttl: '30s' });
+    assert(result.claimed);
+    const call = fencedTransaction(dataSource, result.claim, () => add(1).then(decline));
+    await expect(call).rejects.toThrow('declined');
+    expect(await sold()).toBe(0);
   });
 
   it('cause no warning with `joinRepositories: false` for reads and for writes on the transaction', async () => {

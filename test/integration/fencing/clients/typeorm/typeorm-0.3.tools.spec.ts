@@ -1,9 +1,12 @@
 import { once } from 'node:events';
-import type { DataSource, EntityManager } from 'typeorm';
+import type { DataSource, EntityManager, EntitySchema } from 'typeorm';
 import { fencedTransaction } from '../../../../../lib/backends/typeorm/index.js';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
 import { useBank } from '../../../../support/fencing/bank.fixture.js';
 import { createLocker } from '../../../../support/fencing/leases.fixture.js';
+import { describeFencedTransaction } from '../../../../support/fencing/rules/describe-fenced-transaction.js';
+import { useSqlDatabase } from '../../../../support/fencing/rules/sql.fixture.js';
+import { typeOrmClients } from '../../../../support/fencing/rules/typeorm.fixture.js';
 import { requireTool, useOldTypeOrm } from '../../../../support/fencing/typeorm-0.3.fixture.js';
 
 const WITHDRAW = 'UPDATE accounts SET balance = balance - 1';
@@ -22,6 +25,23 @@ describe('the internals of TypeORM 0.3', () => {
     expect(warnings).toEqual([]);
     expect(await bank.balances()).toEqual([99, 99, 99]);
   });
+
+  it('show that a save() has failed after a write', async () => {
+    const { EntitySchema: Schema } = requireTool('typeorm') as { EntitySchema: typeof EntitySchema };
+    const columns = { id: { type: 'int', primary: true }, balance: { type: 'int' } } as const;
+    const source = await open({ type: 'postgres', url: bank.url, entities: [new Schema({ name: 'accounts', columns })] });
+    source.subscribers.push({ afterUpdate: decline });
+    const call = run(source, () => source.manager.save('accounts', { id: 1, balance: 0 }).catch(String));
+    await expect(call).rejects.toThrow('save() failed after it had written');
+    expect(await bank.balances()).toEqual([100, 100, 100]);
+  });
+});
+
+describe('TypeORM 0.3 with default options:', () => {
+  const createSource = (options: DataSource['options']) =>
+    new (requireTool('typeorm') as { DataSource: typeof DataSource }).DataSource(options);
+  const [, joined] = typeOrmClients(useSqlDatabase('postgres'), createSource);
+  describeFencedTransaction(joined!);
 });
 
 describe('@avallone-io/rls', () => {
