@@ -24,6 +24,7 @@ interface Shop {
 // Sequelize prints this after the server's timeout.
 allowWarnings(/^Rolling back transaction .* failed/);
 
+const FIRST_ID = 10;
 const PARTS = Array.from({ length: 40 }, (_, index) => index);
 const warnings = captureWarnings();
 let count = 0;
@@ -65,7 +66,7 @@ function useClients(database: SqlDatabase) {
   async function runAll(scenario: Scenario, options: Partial<LockModuleOptions> = {}): Promise<string[]> {
     const calls: (() => Promise<unknown>)[] = [];
     for (const [index, subject] of subjects.entries()) {
-      const id = 10 + index;
+      const id = FIRST_ID + index;
       await database.query(`INSERT INTO accounts VALUES (${id}, 0)`);
       const client = await subject.open(2);
       clients.push(client);
@@ -85,6 +86,7 @@ function useClients(database: SqlDatabase) {
   return {
     runAll,
     clientCount: subjects.length,
+    postgresJsId: FIRST_ID + names.indexOf('Drizzle and postgres.js'),
     countWritten: async () => (await database.balances()).filter((balance) => balance === 1).length,
   };
 }
@@ -93,7 +95,7 @@ describe.each(firstInQuickRun(ENGINES))('joined methods that take turns on %s', 
   const database = useSqlDatabase(engine);
 
   describe('without a query', () => {
-    const { runAll, clientCount, countWritten } = useClients(database);
+    const { runAll, clientCount, countWritten, postgresJsId } = useClients(database);
     const forEachClient = (text: string) => Array<unknown>(clientCount).fill(expect.stringContaining(text));
 
     it('commit although their waits add up to more than a lease', async () => {
@@ -109,16 +111,29 @@ describe.each(firstInQuickRun(ENGINES))('joined methods that take turns on %s', 
     // The rest does not depend on the server.
     if (engine !== 'postgres') return;
 
-    it('commit if two of them await a later one', async () => {
-      const failures = await runAll((shop, client, id) => {
+    it('commit if two of them await a later one, and `strict` allows the overlap', async () => {
+      const awaitLater: Scenario = (shop, client, id) => {
         const gate = new Gate();
         const last = () => client.write(id, 1).finally(() => gate.open());
         const works = [() => gate.pass(), () => gate.pass(), last];
         return shop.outer(() => Promise.all(works.map((work, index) => shop.part(index, work))));
-      });
+      };
+      const allow = ['fencing-overlapping-parts', 'fencing-parallel-flush'];
+      const failures = await runAll(awaitLater, { strict: { allow } });
       expect([failures, await countWritten()]).toEqual([[], clientCount]);
       // The methods end together, so with MikroORM their flushes overlap too.
       expect(warnings.filter((warning) => !PARALLEL_FLUSH.test(warning))).toEqual(forEachClient('at the same time'));
+    }, 60_000);
+
+    it('are refused by default if one awaits a later one', async () => {
+      const failures = await runAll(async (shop, client, id) => {
+        // The refusal takes 90 s with this client, which hides its queries. turns.spec.ts tests that with a fake clock.
+        if (id === postgresJsId) return;
+        const gate = new Gate();
+        const callLater = () => shop.part(1, () => client.write(id, 1)).finally(() => gate.open());
+        await shop.outer(() => Promise.all([shop.part(0, () => gate.pass()), callLater()]));
+      });
+      expect([failures, await countWritten()]).toEqual([forEachClient('fencing-overlapping-parts').slice(1), 0]);
     }, 60_000);
 
     if (IS_FULL_RUN) {
@@ -132,7 +147,7 @@ describe.each(firstInQuickRun(ENGINES))('joined methods that take turns on %s', 
             if (++startedCount === clientCount) allStarted.open();
             await Promise.all(PARTS.map((index) => shop.part(index, () => gate.pass())));
           });
-        const running = runAll(hang, { maxHold: '3s' });
+        const running = runAll(hang, { maxHold: '3s', strict: { allow: ['fencing-overlapping-parts'] } });
         await allStarted.opened;
         // This waits until all the transactions have ended. Forty turns of half a lease would outlast the test.
         await database.query('BEGIN; LOCK TABLE nestjs_locked_fences; COMMIT');

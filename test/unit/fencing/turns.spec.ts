@@ -67,12 +67,9 @@ const step = (name: string, work: Work) => async () => {
 const takes = (name: string, ms: number) => step(name, () => sleep(ms));
 const inOrder = (...names: string[]) => names.flatMap((name) => [`${name} starts`, `${name} ends`]);
 
-/** Imitates a query of a client that shows them. */
-function sendQuery(): void {
-  const queries = new PendingWork();
-  UnitOfWork.current()!.connection.attach({ queries });
-  queries.start();
-  queries.end();
+/** Imitates a client that shows its queries. */
+function showQueries(): void {
+  UnitOfWork.current()!.connection.attach({ queries: new PendingWork() });
 }
 
 /** Runs the calls in parallel in one transaction, and lets the time pass. */
@@ -124,13 +121,15 @@ describe('parts with the same parent', () => {
   });
 
   it('do not overlap, and are not refused, if one sends no query for almost a lease length', async () => {
-    await runAll(() => (sendQuery(), [shop.part('a', takes('a', 1.9 * HALF_LEASE_MS)), shop.part('b', takes('b', 1))]));
+    await runAll(
+      () => (showQueries(), [shop.part('a', takes('a', 1.9 * HALF_LEASE_MS)), shop.part('b', takes('b', 1))]),
+    );
     expect([log, warnings]).toEqual([inOrder('a', 'b'), []]);
   });
 
   it('fail the call after a lease length without a query, even if it catches the refusal', async () => {
     const refused = () => shop.part('b', takes('b', 1)).catch(() => log.push('b is refused'));
-    const result = await runAll(() => (sendQuery(), [shop.part('a', takes('a', 2.5 * HALF_LEASE_MS)), refused()]));
+    const result = await runAll(() => (showQueries(), [shop.part('a', takes('a', 2.5 * HALF_LEASE_MS)), refused()]));
     expect(result).toMatchObject(refusalOf('fencing-overlapping-parts'));
     expect([log, warnings]).toEqual([['a starts', 'b is refused', 'a ends'], []]);
   });

@@ -8,7 +8,9 @@ import { isRawQuery, type Request } from './prisma.internals.js';
 export class RequestTracker {
   readonly #running = new Set<Promise<unknown>>();
 
-  constructor(readonly monitor: StatementMonitor) {}
+  constructor(readonly monitor: StatementMonitor) {
+    monitor.countsQueries = true;
+  }
 
   /**
    * Sends a query of the transaction with `send`, and tracks it until its reply.
