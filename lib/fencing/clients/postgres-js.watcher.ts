@@ -7,7 +7,9 @@
 import { getCaller, runWithoutCaller } from '../../core/async-context/current-caller.js';
 import { addInterceptor, intercept, type Method } from '../../core/util/intercept.js';
 import { checkInternals } from '../transaction/client/internals.js';
+import { UnitOfWork } from '../transaction/scope/unit-of-work.js';
 import type { StatementMonitor } from '../transaction/statements/statement.monitor.js';
+import { tolerateLateQuery } from './late-query.js';
 import { checkOutsideWrite, guardSource } from './outside-write.check.js';
 import { isPostgresJs, isPostgresJs3 } from './postgres-js.js';
 
@@ -22,6 +24,7 @@ interface Query {
 }
 
 const INTERNALS = ['handle', 'handler.options', 'strings', 'executed', 'reject'];
+const LATE_QUERY = /The transaction has ended/;
 
 /** The driver itself refuses their queries once the transaction has ended. */
 const fencedHandlers = new WeakSet<object>();
@@ -74,7 +77,12 @@ function markFenced(sql: object): void {
 
 function checkQuery(args: unknown[], handle: Method, self: unknown): unknown {
   const query = self as Query;
-  if (!getCaller() || query.executed || fencedHandlers.has(query.handler)) return handle(...args);
+  if (!getCaller() || query.executed) return handle(...args);
+
+  if (fencedHandlers.has(query.handler)) {
+    watchRejection(query);
+    return handle(...args);
+  }
 
   try {
     for (const part of query.parts ?? [query]) checkOutsideWrite(query.handler.options, undefined, getText(part));
@@ -86,6 +94,15 @@ function checkQuery(args: unknown[], handle: Method, self: unknown): unknown {
 
   // The query may open a socket, in whose async context the driver later runs the callbacks of other requests.
   return runWithoutCaller(() => handle(...args));
+}
+
+function watchRejection(query: Query): void {
+  const unit = UnitOfWork.current();
+
+  intercept(query, 'reject', ([error], reject) => {
+    tolerateLateQuery(unit, error, LATE_QUERY);
+    return reject(error);
+  });
 }
 
 /** Includes the text of fragments, without the values. */

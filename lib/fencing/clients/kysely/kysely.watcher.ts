@@ -6,11 +6,14 @@ import { addInterceptor, intercept, type Method } from '../../../core/util/inter
 import { checkInternals } from '../../transaction/client/internals.js';
 import type { Methods } from '../../transaction/client/transaction-client.js';
 import { isFencedConnection, type StatementMonitor } from '../../transaction/statements/statement.monitor.js';
+import { watchLateQuery } from '../late-query.js';
 import { checkOutsideWrite, guardSource } from '../outside-write.check.js';
 
 interface Executor {
   readonly adapter: object;
 }
+
+const LATE_QUERY = /^Transaction is already /;
 
 const watchedConnections = new WeakSet<object>();
 
@@ -27,6 +30,16 @@ export function guardKysely(db: unknown, monitor: StatementMonitor, advice: stri
   if (!executor || !monitor.seesStatements) return;
   intercept(Object.getPrototypeOf(executor) as object, 'provideConnection', provideWatched);
   guardSource(monitor, executor.adapter, advice);
+}
+
+/** The executors of transactions have a class of their own. */
+export function watchLateQueries(tx: object): void {
+  const executor = (tx as Partial<Methods<'getExecutor', object>>).getExecutor?.();
+  if (!executor) return;
+
+  intercept(Object.getPrototypeOf(executor) as object, 'executeQuery', (args, send) =>
+    getCaller() ? watchLateQuery(send(...args), LATE_QUERY) : send(...args),
+  );
 }
 
 function provideWatched(args: unknown[], provide: Method, self: unknown): unknown {

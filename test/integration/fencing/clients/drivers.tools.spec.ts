@@ -93,17 +93,25 @@ it('says that Sequelize 7 is not supported', async () => {
 });
 
 it('refuses the writes of Drizzle on a driver that it does not know, also saved ones and those of an inner transaction', async () => {
-  const { drizzle } = (await importFrom('clients', 'drizzle-orm/pglite')) as { drizzle: (config: object) => NodePgDatabase };
+  const { drizzle } = (await importFrom('clients', 'drizzle-orm/pglite')) as {
+    drizzle: (config: object) => NodePgDatabase;
+  };
   const pg = await openClient('the plain driver', bank.url, 3);
   // PGlite has only one connection, so a pool imitates its interface.
-  const imitate = (target: object) => ({ query: (text: string, values: unknown[]) => (target as Pool).query(text, values) });
-  const transaction = (work: (tx: object) => Promise<unknown>) => pg.transactions.transaction((tx) => work(imitate(tx)));
+  const imitate = (target: object) => ({
+    query: (text: string, values: unknown[]) => (target as Pool).query(text, values),
+  });
+  const transaction = (work: (tx: object) => Promise<unknown>) =>
+    pg.transactions.transaction((tx) => work(imitate(tx)));
   const db = drizzle({ client: { ...imitate(pg.transactions.client), transaction } });
   const accounts = pgTable('accounts', { id: integer(), balance: integer() });
-  const write = (on: Pick<NodePgDatabase, 'update'>, id: number) => on.update(accounts).set({ balance: 0 }).where(eq(accounts.id, id));
+  const write = (on: Pick<NodePgDatabase, 'update'>, id: number) =>
+    on.update(accounts).set({ balance: 0 }).where(eq(accounts.id, id));
   const saved = write(db, 1).prepare('saved');
   const run = (work: (tx: Pick<NodePgDatabase, 'update' | 'transaction'>) => PromiseLike<unknown>) =>
-    createLocker().using('key', (lease) => fencing.fencedTransaction(fencing.drizzleTransactions(db), lease, async (tx) => await work(tx)));
+    createLocker().using('key', (lease) =>
+      fencing.fencedTransaction(fencing.drizzleTransactions(db), lease, async (tx) => await work(tx)),
+    );
 
   try {
     for (const work of [() => write(db, 1), () => saved.execute(), () => db.transaction((inner) => write(inner, 1))]) {

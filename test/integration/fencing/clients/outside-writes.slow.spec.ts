@@ -198,14 +198,17 @@ describe('on PostgreSQL', () => {
   describe('a TransactionHost', () => {
     const { run, expectRefused } = useClient('Drizzle and nestjs-cls', bank);
 
-    it.each(['REQUIRES_NEW', 'NOT_SUPPORTED'])('refuses a write under %s, except in detached()', async (propagation) => {
-      const host = client.txHost as TransactionHost;
-      const write = () => host.withTransaction(propagation as Propagation, () => client.write(1, 0));
-      await expectRefused(write);
+    it.each(['REQUIRES_NEW', 'NOT_SUPPORTED'])(
+      'refuses a write under %s, except in detached()',
+      async (propagation) => {
+        const host = client.txHost as TransactionHost;
+        const write = () => host.withTransaction(propagation as Propagation, () => client.write(1, 0));
+        await expectRefused(write);
 
-      await expect(run(() => detached(write).then(() => Promise.reject(DECLINED)))).rejects.toBe(DECLINED);
-      expect(await bank.balances()).toEqual(WRITTEN);
-    });
+        await expect(run(() => detached(write).then(() => Promise.reject(DECLINED)))).rejects.toBe(DECLINED);
+        expect(await bank.balances()).toEqual(WRITTEN);
+      },
+    );
   });
 
   describe('Postgres.js', () => {

@@ -1,4 +1,7 @@
-import { describeFencedTransaction, describeInjectedWrites } from '../../../../support/fencing/rules/describe-fenced-transaction.js';
+import {
+  describeFencedTransaction,
+  describeInjectedWrites,
+} from '../../../../support/fencing/rules/describe-fenced-transaction.js';
 import { registeredClient, useSqlDatabase } from '../../../../support/fencing/rules/sql.fixture.js';
 
 const database = useSqlDatabase('postgres');

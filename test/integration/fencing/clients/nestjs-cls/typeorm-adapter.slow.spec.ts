@@ -22,9 +22,9 @@ describe('nestjs-cls with TypeORM', () => {
   let app: INestApplicationContext | undefined;
   let warnings: unknown[];
 
-  async function start(transactions: LockModuleOptions['transactions'], services = [Service]) {
+  async function start(options: Partial<LockModuleOptions>, services = [Service]) {
     const providers = [...services, { provide: DataSource, useValue: dataSource }, { provide: 'host', useValue: host }];
-    return (app = await boot({ providers }, { backend: memory(), transactions }));
+    return (app = await boot({ providers }, { backend: memory(), ...options }));
   }
 
   beforeEach(async () => {
@@ -51,15 +51,20 @@ describe('nestjs-cls with TypeORM', () => {
   });
 
   it.each([
-    ['the data source', () => undefined],
-    ['a client without the host', createBareClient],
-  ])('warns at startup if `transaction` uses %s', async (_, createClient) => {
-    await start(createClient());
+    ['a data source that does not join', () => ({ joinRepositories: false })],
+    ['a client without the host', () => ({ transactions: createBareClient() })],
+  ])('warns at startup if `transaction` uses %s', async (_, createOptions) => {
+    await start(createOptions());
     expect(warnings).toEqual([expect.stringMatching(/Service\.fenced.*clsTransactions\(txHost\)/)]);
   });
 
+  it('does not warn with default options', async () => {
+    await start({});
+    expect(warnings).toEqual([]);
+  });
+
   it('does not warn if no method uses `transaction`', async () => {
-    await start(undefined, []);
+    await start({ joinRepositories: false }, []);
     expect(warnings).toEqual([]);
   });
 });

@@ -2,12 +2,16 @@
 import { once } from 'node:events';
 import { currentTransaction, joinTransactions, pgTransactions } from 'nestjs-locked/fencing';
 import pg from 'pg';
+import { allowWarnings } from '../../../../support/allow-warnings.js';
 import { useBank } from '../../../../support/fencing/bank.fixture.js';
 import { pollUntil } from '../../../../support/timing/poll-until.js';
 import { DECLINED, UNCHANGED, useService } from '../describe-joining.js';
 
 /** The order of two such updates shows in the balance. */
 const APPEND = 'UPDATE accounts SET balance = balance * 10 + $1 WHERE id = 1';
+
+// The queries that precede ROLLBACK are not awaited.
+allowWarnings(/failed while one of its writes was still running/);
 
 const bank = useBank('postgres');
 let pool: pg.Pool;

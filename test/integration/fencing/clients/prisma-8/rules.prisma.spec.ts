@@ -1,6 +1,9 @@
 import { currentTransaction, fencedTransaction, joinTransactions, pgTransactions } from 'nestjs-locked/fencing';
 import type pg from 'pg';
-import { describeFencedTransaction, describeInjectedWrites } from '../../../../support/fencing/rules/describe-fenced-transaction.js';
+import {
+  describeFencedTransaction,
+  describeInjectedWrites,
+} from '../../../../support/fencing/rules/describe-fenced-transaction.js';
 import type { SqlClient } from '../../../../support/fencing/rules/rule.js';
 import { operateWithSql, useSqlDatabase } from '../../../../support/fencing/rules/sql.fixture.js';
 import { createDb, createPool, type Db, openDb, read, write } from './prisma-8.fixture.js';

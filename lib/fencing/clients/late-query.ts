@@ -1,0 +1,35 @@
+/*
+ * Some clients refuse a query of a transaction that has ended before this package sees it. Like our own refusals, their
+ * error must not end the process if it belongs to a task that nobody awaits. The task gets the error unchanged.
+ */
+
+import { warnIfUnhandled } from '../../core/call/unhandled-error.js';
+import { UnitOfWork } from '../transaction/scope/unit-of-work.js';
+
+/** On MySQL and MariaDB, the session is read-only from this package's COMMIT or ROLLBACK until that of the client. */
+const READ_ONLY = 'Cannot execute statement in a READ ONLY transaction';
+
+const MESSAGE =
+  'Nobody has handled the error of a task that a fenced transaction has started. Its query was refused, because the ' +
+  'transaction had ended. Add `await` to every query in the transaction callback.';
+
+/**
+ * Passes on the reply to a query of a transaction. Call it in the async context of that query.
+ *
+ * @param refusal Matches the client's message for a transaction that has ended. Few clients have a code for that.
+ */
+export async function watchLateQuery(reply: unknown, refusal: RegExp): Promise<unknown> {
+  try {
+    return await reply;
+  } catch (error) {
+    tolerateLateQuery(UnitOfWork.current(), error, refusal);
+    throw error;
+  }
+}
+
+/** Like {@link watchLateQuery}, for a client whose reply cannot be replaced. */
+export function tolerateLateQuery(unit: UnitOfWork | undefined, error: unknown, refusal: RegExp): void {
+  if (!unit || unit.acceptsParts || !(error instanceof Error)) return;
+  const isRefused = refusal.test(error.message) || error.message.includes(READ_ONLY);
+  if (isRefused) warnIfUnhandled(error, { id: 'fencing-call-failed', message: MESSAGE });
+}
