@@ -84,8 +84,8 @@ export function refuseLateQueries(root: object, monitor: StatementMonitor): void
 
 /** Intercepts a method that returns a command, which runs when its `execute()` is called. */
 function interceptCommand(target: object, name: string, around: (execute: () => unknown) => unknown): void {
-  addInterceptor(target, name, (args, create) => {
-    const command = create(...args) as Methods<'execute'>;
-    return { execute: (...options: unknown[]) => around(() => command.execute(...options)) };
-  });
+  addInterceptor(target, name, (args, create) => ({
+    // After the transaction's end, `create` throws an error of Kysely, which must not precede our refusal.
+    execute: (...options: unknown[]) => around(() => (create(...args) as Methods<'execute'>).execute(...options)),
+  }));
 }

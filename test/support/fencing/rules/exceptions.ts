@@ -12,7 +12,7 @@ import {
 } from './batch.rules.js';
 import type { COMMIT_RULES } from './commit.rules.js';
 import type { FENCE_RULES } from './fence.rules.js';
-import { INJECTED_RULES } from './injected.rules.js';
+import type { INJECTED_RULES } from './injected.rules.js';
 import { type CALL_RULES, defineService, METHOD_RULES } from './method.rules.js';
 import { type MYSQL_RULES, writeAroundTruncate } from './mysql.rules.js';
 import { PART_RULES, watchRead } from './part.rules.js';
@@ -91,8 +91,17 @@ export const EXCEPTIONS: readonly Exception[] = [
     },
   },
   {
+    rules: ['rolls back or refuses a write through the injected client if the call fails'],
+    clients: /^the MongoDB driver/,
+    instead: 'refuses that write in fencedTransaction(), because `transaction: true` needs Mongoose',
+    async check({ client, database, run }) {
+      const call = run(() => client.writeInjected!(1, 0).then(decline));
+      await expect(call).rejects.toMatchObject(refusalOf('fencing-outside-write'));
+      expect(await database.balances()).toEqual(UNCHANGED);
+    },
+  },
+  {
     rules: Object.keys({
-      ...INJECTED_RULES,
       ...METHOD_RULES,
       ...PART_RULES,
       ...BATCH_RULES,

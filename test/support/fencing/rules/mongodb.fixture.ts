@@ -69,6 +69,7 @@ export function driverClient(database: MongodbDatabase): Subject<TestClient, Mon
         current: () => sessions.getStore()!.session,
         read: async (_id) => (await getAccounts(db).findOne({ _id }, sessions.getStore()!))?.balance,
         write: (_id, balance) => getAccounts(db).updateOne({ _id }, { $set: { balance } }, sessions.getStore()),
+        writeInjected: (_id, balance) => getAccounts(db).updateOne({ _id }, { $set: { balance } }),
         insert: (session, _id) => getAccounts(db).insertOne({ _id, balance: 0 }, { session: session as ClientSession }),
         listEndings,
         close: () => db.client.close(),

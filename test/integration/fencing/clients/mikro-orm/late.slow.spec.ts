@@ -3,6 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import type { EntityManager } from '@mikro-orm/postgresql';
 import type { Kysely } from 'kysely';
 import { fencedTransaction } from 'nestjs-locked/fencing';
+import { allowWarnings } from '../../../../support/allow-warnings.js';
 import { ENGINES, useBank } from '../../../../support/fencing/bank.fixture.js';
 import { createLocker } from '../../../../support/fencing/leases.fixture.js';
 import { getClientName, MAJOR_VERSIONS } from '../../../../support/fencing/mikro-orm/versions.fixture.js';
@@ -14,6 +15,8 @@ type Manager = EntityManager & { getKysely(options?: object): Kysely<{ accounts:
 type Status = PromiseSettledResult<unknown>['status'];
 
 const EMPTY = 'UPDATE accounts SET balance = 0 WHERE id = 1';
+
+allowWarnings(/failed while one of its writes was still running/);
 
 const decline = () => Promise.reject(new Error('declined'));
 const getStatus = (promise: Promise<unknown>): Promise<Status> =>

@@ -1,4 +1,5 @@
 import type { EntityManager } from '@mikro-orm/core';
+import { detached } from '../../../../../lib/core/index.js';
 import { fencedTransaction } from '../../../../../lib/fencing/index.js';
 import { ENGINES, useBank } from '../../../../support/fencing/bank.fixture.js';
 import { createLocker } from '../../../../support/fencing/leases.fixture.js';
@@ -55,9 +56,14 @@ describe.each(ENGINES)('a callback that ends its fenced transaction on %s', (eng
     it.each(['an independent transaction', 'a savepoint'])('may begin and commit %s on a fork', async (what) => {
       await fencedTransaction(client.transactions, await createLocker().acquire('account:1'), async (tx) => {
         const fork = getManager(tx).fork();
-        await fork.begin(what === 'a savepoint' ? { ctx: getManager(tx).getTransactionContext<object>() } : {});
-        await query(fork, EMPTY);
-        await fork.commit();
+        const write = async (options: { ctx?: object } = {}) => {
+          await fork.begin(options);
+          await query(fork, EMPTY);
+          await fork.commit();
+        };
+        await (what === 'a savepoint'
+          ? write({ ctx: getManager(tx).getTransactionContext<object>()! })
+          : detached(write));
       });
       expect(await bank.balances()).toEqual([0, 0, 0]);
     });

@@ -38,6 +38,10 @@ const MODEL_WRITES = Object.entries<Write>({
   'aggregate() with $out': ({ Stock }, options) =>
     Stock.aggregate([{ $unset: 'remaining' }, { $out: 'stock' }], options),
   "a document's save()": ({ lamp }, options) => lamp.set({ remaining: 0 }).save(options),
+  "a document's updateOne()": ({ lamp }, options) => lamp.updateOne(SALE, options),
+  "the connection's bulkWrite()": ({ connection }, options) =>
+    connection.bulkWrite([{ model: 'Stock', name: 'deleteMany', filter: {} }] as never, options),
+  'insertOne()': ({ Stock }, options) => Stock.insertOne({ _id: 'desk' }, options),
   "a document's deleteOne()": ({ lamp }, options) => lamp.deleteOne(options),
 });
 
@@ -54,6 +58,16 @@ const OTHER_WRITES = Object.entries<Write>({
 class Shop {
   @Locked('sku:lamp', { transaction: true })
   async sell(work: () => unknown): Promise<unknown> {
+    return await work();
+  }
+
+  @Locked('supplier', { transaction: true })
+  async restock(work: () => unknown): Promise<unknown> {
+    return await work();
+  }
+
+  @Locked(['sku:lamp', 'supplier'], { transaction: true })
+  async trade(work: () => unknown): Promise<unknown> {
     return await work();
   }
 
@@ -178,6 +192,17 @@ describe('a method on a Mongoose connection', () => {
     expect(warnings).toEqual([expect.stringContaining('Shop.report acquires its lock inside a transaction')]);
   });
 
+  it('commits if a joined method is so slow that the next one starts beside it', async () => {
+    const { Stock, shop } = await start(JOINING, () => ({ lease: '5s' }));
+    const gate = new Gate();
+    const sell = () => Stock.updateOne(LAMP, SALE).exec();
+    await shop.trade(() =>
+      Promise.all([shop.sell(() => gate.pass().then(sell)), shop.restock(() => sell().then(() => gate.open()))]),
+    );
+    expect(warnings).toEqual([expect.stringContaining('ran two nested transactions or joined methods')]);
+    expect(await fixture.remaining()).toBe(8);
+  });
+
   it('only gets a warning if `strict` allows the write', async () => {
     const { Stock, decline } = await start({}, () => ({ strict: { allow: ['fencing-outside-write'] } }));
     await decline(() => Stock.updateOne(LAMP, SALE));
@@ -216,8 +241,17 @@ describe('a method on a Mongoose connection', () => {
     'does not end the process if it throws without awaiting a write, with transactionAsyncLocalStorage: %s',
     async (option) => {
       const child = 'test/integration/fencing/clients/mongodb/failed-login.child.mjs';
-      const { code, output } = await runNode([child, server.url, fixture.db.databaseName, option]);
-      expect([code, output]).toEqual([0, expect.stringMatching(/call: unauthorized[^]*stored: 0/)]);
+      const { code, output } = await runNode(['--no-warnings', child, server.url, fixture.db.databaseName, option]);
+      const refused = 'unauthorized, rejected, fencing-call-failed';
+      const running = option === 'true' ? 'unauthorized, resolved, fencing-unawaited-write' : refused;
+      expect(output.trim().split('\n')).toEqual([
+        ...['create', 'insertMany', 'bulkWrite', 'bulkSave', 'updateOne'].map((name) => `${name}(): ${running}`),
+        `a read and a write: ${refused}`,
+        `a cursor and a write: ${refused}`,
+        `an inner transaction: ${refused}`,
+        'stored: 0',
+      ]);
+      expect(code).toBe(0);
     },
     60_000,
   );

@@ -1,3 +1,4 @@
+import { detached } from 'nestjs-locked';
 import { Gate } from '../../../../../support/gate.js';
 import { refusalOf } from '../../../../../support/refusal-of.js';
 import type { Application } from './wallet.application.js';
@@ -88,6 +89,40 @@ export function describeChanges(serve: Application['serve'], expectOverlapWarnin
       expect((await readWallets())[0]).toBe(80);
       expect(await sql(`SELECT id FROM wallets WHERE note = 'done'`)).toHaveLength(20);
       expectOverlapWarning();
+    }));
+
+  it.each(['queries', 'flushes'])('only warns if the request %s beside a call that it has not awaited', (action) =>
+    serve(async ({ em, service, Wallet, currentTransaction, sql, readWallets }) => {
+      const wallet = await em.findOneOrFail(Wallet, 1);
+      const gate = new Gate();
+      const recording = service.run(async () => {
+        await currentTransaction(em).nativeUpdate(Wallet, 2, { balance: 130 });
+        await gate.pass();
+      });
+      await gate.entered;
+      await (action === 'queries' ? em.findOneOrFail(Wallet, 2) : em.flush());
+      wallet.note = 'done';
+      gate.open();
+      await recording;
+      await em.flush();
+
+      expect(await readWallets()).toEqual([100, 130]);
+      expect(await sql(`SELECT id FROM wallets WHERE note = 'done'`)).toEqual([{ id: 1 }]);
+      expectOverlapWarning();
+    }),
+  );
+
+  it("refuses the change although the method itself has used the request's manager", () =>
+    serve(async ({ em, service, Wallet }) => {
+      const wallet = await em.findOneOrFail(Wallet, 1);
+      const withdraw = async () => {
+        await detached(() => em.fork().count(Wallet));
+        await em.count(Wallet);
+        await em.flush();
+        wallet.balance -= 30;
+      };
+
+      await expect(service.run(withdraw)).rejects.toMatchObject(REFUSED);
     }));
 
   it('only warns if a locked call without a transaction overlaps', () =>
