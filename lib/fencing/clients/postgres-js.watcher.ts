@@ -99,9 +99,9 @@ function checkQuery(args: unknown[], handle: Method, self: unknown): unknown {
 function watchRejection(query: Query): void {
   const unit = UnitOfWork.current();
 
-  intercept(query, 'reject', ([error], reject) => {
+  intercept(query, 'reject', ([error, ...rest], reject) => {
     tolerateLateQuery(unit, error, LATE_QUERY);
-    return reject(error);
+    return reject(error, ...rest);
   });
 }
 

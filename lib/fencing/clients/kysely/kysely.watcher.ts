@@ -44,14 +44,14 @@ export function watchLateQueries(tx: object): void {
 
 function provideWatched(args: unknown[], provide: Method, self: unknown): unknown {
   if (!getCaller()) return provide(...args);
-  const [use, ...rest] = args;
+  const use = args[0] as Method;
 
   const useWatched = (connection: object): unknown => {
     watchConnection((self as Executor).adapter, connection);
-    return (use as Method)(connection);
+    return use(connection);
   };
 
-  return provide(useWatched, ...rest);
+  return provide(useWatched, ...args.slice(1));
 }
 
 function watchConnection(adapter: object, connection: object): void {

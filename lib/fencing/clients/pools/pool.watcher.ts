@@ -80,7 +80,7 @@ function checkOut(pool: object, [callback, ...rest]: unknown[], connect: Method)
     return connection;
   };
 
-  if (!isCallback(callback)) return (runWithoutCaller(connect) as Promise<object>).then(adopt);
+  if (!isCallback(callback)) return (callWithoutCaller([callback, ...rest], connect) as Promise<object>).then(adopt);
 
   const onConnected = bindSlots((error: unknown, connection?: object, release?: Method) => {
     if (connection) adopt(connection);
