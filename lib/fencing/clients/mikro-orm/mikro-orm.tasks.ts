@@ -1,6 +1,7 @@
 // Handles the queries of a task that a failed call has not awaited. A running write is rolled back with a warning. A later
-// query must get this package's own refusal, because any other error would end the process.
+// query is refused, which must not end the process.
 
+import { findWarningError } from '../../../core/call/unhandled-error.js';
 import { LockUsageError } from '../../../core/contract/errors.js';
 import { intercept, type Method } from '../../../core/util/intercept.js';
 import { getFields } from '../../check/result-rows.js';
@@ -8,10 +9,10 @@ import type { Methods } from '../../transaction/client/transaction-client.js';
 import { UnitOfWork } from '../../transaction/scope/unit-of-work.js';
 import { isWrite } from '../../transaction/statements/is-write.js';
 import { getSql } from '../../transaction/statements/transaction-control.js';
-import { createLateQueryError } from '../../transaction/transaction.errors.js';
+import { watchLateQuery } from '../late-query.js';
 
-/** Knex, which MikroORM 6 uses, has no class or code for this error. */
-const KNEX_LATE_QUERY = 'Transaction query already complete';
+/** The message of Knex, which MikroORM 6 uses. */
+const LATE_QUERY = /Transaction query already complete/;
 
 const DISCARDED_WRITE =
   'failed while one of its writes was still running, so that write was rolled back too. If it must be stored, as an audit ' +
@@ -25,9 +26,10 @@ export function watchTasks(driver: Methods<'getConnection', object>): void {
   intercept(connection, 'transactional', watchSavepoint);
 }
 
-/** MikroORM would replace a refusal with a copy. */
+/** MikroORM would replace a refusal with a copy, which no longer counts as one. */
 function keepRefusal(args: unknown[], convert: Method): unknown {
-  return args[0] instanceof LockUsageError ? args[0] : convert(...args);
+  const [error] = args;
+  return error instanceof LockUsageError || findWarningError(error) ? error : convert(...args);
 }
 
 function watchStatement(args: unknown[], execute: Method): unknown {
@@ -37,7 +39,7 @@ function watchStatement(args: unknown[], execute: Method): unknown {
 
   // Once the unit has settled, a statement that succeeds belongs to another transaction.
   const mayBeDiscarded = unit.isOwner && !unit.isSettled;
-  return explainLateQuery(unit, execute(...args)).then((result) => {
+  return watchLateQuery(execute(...args), LATE_QUERY).then((result) => {
     const isDiscarded = mayBeDiscarded && !unit.acceptsParts && unit.failure !== 'none';
     if (isDiscarded && isWrite(getSql(statement))) unit.warn('fencing-unawaited-write', DISCARDED_WRITE);
     return result;
@@ -46,15 +48,6 @@ function watchStatement(args: unknown[], execute: Method): unknown {
 
 /** Knex sends the statements of a savepoint itself. */
 function watchSavepoint(args: unknown[], run: Method): unknown {
-  const unit = getFields(args[1])['ctx'] ? UnitOfWork.current() : undefined;
-  return unit ? explainLateQuery(unit, run(...args)) : run(...args);
-}
-
-async function explainLateQuery(unit: UnitOfWork, reply: unknown): Promise<unknown> {
-  try {
-    return await reply;
-  } catch (error) {
-    const isLate = !unit.acceptsParts && error instanceof Error && error.message.startsWith(KNEX_LATE_QUERY);
-    throw isLate ? createLateQueryError() : error;
-  }
+  const isSavepointOfUnit = getFields(args[1])['ctx'] !== undefined && UnitOfWork.current() !== undefined;
+  return isSavepointOfUnit ? watchLateQuery(run(...args), LATE_QUERY) : run(...args);
 }

@@ -1,3 +1,4 @@
+import { setTimeout } from 'node:timers/promises';
 import { jest } from '@jest/globals';
 import type { INestApplicationContext } from '@nestjs/common';
 import { EventEmitter2, EventEmitterModule } from '@nestjs/event-emitter';
@@ -192,15 +193,12 @@ describe('a method on a Mongoose connection', () => {
     expect(warnings).toEqual([expect.stringContaining('Shop.report acquires its lock inside a transaction')]);
   });
 
-  it('commits if a joined method is so slow that the next one starts beside it', async () => {
-    const { Stock, shop } = await start(JOINING, () => ({ lease: '5s' }));
-    const gate = new Gate();
-    const sell = () => Stock.updateOne(LAMP, SALE).exec();
-    await shop.trade(() =>
-      Promise.all([shop.sell(() => gate.pass().then(sell)), shop.restock(() => sell().then(() => gate.open()))]),
-    );
-    expect(warnings).toEqual([expect.stringContaining('ran two nested transactions or joined methods')]);
-    expect(await fixture.remaining()).toBe(8);
+  it('commits, in order, if a joined method waits for one that takes longer than the lease', async () => {
+    const { Stock, shop } = await start(JOINING, () => ({ lease: '4s' }));
+    const sellSlowly = () => setTimeout(4500).then(() => Stock.updateOne(LAMP, SALE).exec());
+    const double = () => Stock.updateOne(LAMP, { $mul: { remaining: 2 } }).exec();
+    await shop.trade(() => Promise.all([shop.sell(sellSlowly), shop.restock(double)]));
+    expect([await fixture.remaining(), warnings]).toEqual([18, []]);
   });
 
   it('only gets a warning if `strict` allows the write', async () => {
