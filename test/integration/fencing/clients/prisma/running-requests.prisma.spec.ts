@@ -1,8 +1,12 @@
 // A nested write of Prisma has several statements. None may follow the end of its transaction.
+import { allowWarnings } from '../../../../support/allow-warnings.js';
 import { withSql } from '../../../../support/clients/with-sql.js';
 import { ENGINES, useBank } from '../../../../support/fencing/bank.fixture.js';
 import { DECLINED, UNCHANGED } from '../describe-joining.js';
 import { ORDERS, type Prisma, type PrismaClass, run, usePrisma } from './joined.fixture.js';
+
+// The callbacks fail on purpose while a write is running.
+allowWarnings(/failed while one of its writes was still running/);
 
 const order = (on: Prisma, id: number) =>
   on.account.update({ where: { id: 1 }, data: { balance: { decrement: 1 }, orders: { create: { id } } } });

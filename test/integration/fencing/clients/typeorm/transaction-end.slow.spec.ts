@@ -4,6 +4,7 @@ import { memory } from '../../../../../lib/backends/memory/index.js';
 import { fencedTransaction, plainTransaction } from '../../../../../lib/backends/typeorm/index.js';
 import { Locker } from '../../../../../lib/core/index.js';
 import { systemClock } from '../../../../../lib/core/time/clock.js';
+import { allowWarnings } from '../../../../support/allow-warnings.js';
 import {
   FencingFixture,
   createLocker,
@@ -13,6 +14,9 @@ import {
   FIXTURE_ENGINES,
 } from '../../../../support/fencing/fencing.fixture.js';
 import { Gate } from '../../../../support/gate.js';
+
+// Some callbacks fail on purpose while a write is running.
+allowWarnings(/failed while one of its writes was still running/);
 
 describe.each(FIXTURE_ENGINES)('the end of a transaction on %s', (engine) => {
   let fixture: FencingFixture;
