@@ -26,7 +26,10 @@ function getOptions({ engine, url }: TestDatabase, poolSize: number): DataSource
  *
  * @param createSource Creates the DataSource of another version.
  */
-export function typeOrmClients<Database extends TestDatabase>(database: Database, createSource = (options: DataSourceOptions) => new DataSource(options)): Subject<SqlClient, Database>[] {
+export function typeOrmClients<Database extends TestDatabase>(
+  database: Database,
+  createSource = (options: DataSourceOptions) => new DataSource(options),
+): Subject<SqlClient, Database>[] {
   const withText = operateWithSql((tx, sql) => (tx as EntityManager).query(sql));
   return [false, true].map((joinRepositories) => ({
     name: joinRepositories ? 'TypeORM and joinRepositories' : 'TypeORM',

@@ -29,7 +29,11 @@ describe('the internals of TypeORM 0.3', () => {
   it('show that a save() has failed after a write', async () => {
     const { EntitySchema: Schema } = requireTool('typeorm') as { EntitySchema: typeof EntitySchema };
     const columns = { id: { type: 'int', primary: true }, balance: { type: 'int' } } as const;
-    const source = await open({ type: 'postgres', url: bank.url, entities: [new Schema({ name: 'accounts', columns })] });
+    const source = await open({
+      type: 'postgres',
+      url: bank.url,
+      entities: [new Schema({ name: 'accounts', columns })],
+    });
     source.subscribers.push({ afterUpdate: decline });
     const call = run(source, () => source.manager.save('accounts', { id: 1, balance: 0 }).catch(String));
     await expect(call).rejects.toThrow('save() failed after it had written');
