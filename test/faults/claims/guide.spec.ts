@@ -6,7 +6,7 @@ import type { Type } from '@nestjs/common';
 import { Test, type TestingModule } from '@nestjs/testing';
 import type { Queue } from 'bullmq';
 import { LockModule, LockService, StaleTokenError } from 'nestjs-locked';
-import { fenceTableDdl, guard } from 'nestjs-locked/fencing';
+import { type FenceExecutor, fenceTableDdl, guard } from 'nestjs-locked/fencing';
 import pg from 'pg';
 import ts from 'typescript';
 import { Lockers } from '../../support/cli/lockers.js';
@@ -149,8 +149,11 @@ describe('the edit lock of the guide, on two instances', () => {
     const locker = await lockers.open(redis.url);
     const table = 'claim_fences';
     await database.query(fenceTableDdl('postgres', table));
-    const check = (fence: Parameters<typeof guard>[0]) =>
-      guard(fence, async (sql, params) => (await database.query(sql, params)).rowCount, { engine: 'postgres', table });
+    const execute: FenceExecutor = async (sql, params) => (await database.query(sql, params)).rowCount;
+    const check = async (fence: Parameters<typeof guard>[0]) => {
+      await database.query('BEGIN');
+      await guard(fence, execute, { engine: 'postgres', table }).finally(() => database.query('COMMIT'));
+    };
     await locker.claim('report', { owner: 'ann', ttl: '1m' });
     const former = (await locker.getClaim('report'))!;
     await locker.using('report', check);
