@@ -4,6 +4,7 @@ import { joinTransactions, pgTransactions, prismaTransactions } from 'nestjs-loc
 import pg from 'pg';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
 import { useBank } from '../../../../support/fencing/bank.fixture.js';
+import { refusalOf } from '../../../../support/refusal-of.js';
 import { DECLINED, describeJoining, UNCHANGED } from '../describe-joining.js';
 import { add, createPool, type Db, execute, openDb, read, write } from './prisma-8.fixture.js';
 
@@ -48,8 +49,9 @@ describe('the injected client of Prisma 8', () => {
     await rollBack(() => update(1));
     expect([await bank.balances(), await bank.query('SELECT id FROM entries'), warnings]).toEqual([UNCHANGED, [], []]);
 
-    await run(() => Promise.all([update(1), update(2)]));
-    expect(warnings).toEqual([expect.stringContaining('ran two nested transactions')]);
+    const overlapping = run(() => Promise.all([update(1), update(2)]));
+    await expect(overlapping).rejects.toMatchObject(refusalOf('fencing-overlapping-parts'));
+    expect(await bank.balances()).toEqual(UNCHANGED);
   });
 
   it('runs parallel queries, and leaves no listener on the connection', async () => {
