@@ -5,6 +5,7 @@ import { setImmediate } from 'node:timers/promises';
 import { UnauthorizedException } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { Locked, LockModule, memory } from 'nestjs-locked';
+import { currentTransaction } from 'nestjs-locked/fencing';
 import { openClient } from '../../support/fencing/open-client.mjs';
 
 const [name, url] = process.argv.slice(2);
@@ -12,7 +13,7 @@ const client = await openClient(name, url, 3);
 
 class Users {
   async logIn(startAudit) {
-    startAudit();
+    await startAudit();
     throw new UnauthorizedException();
   }
 
@@ -58,7 +59,20 @@ const TASKS = {
 };
 
 let running;
+process.on('warning', ({ id }) => console.log(`warning: ${running}: ${id}`));
 process.on('uncaughtException', (error) => console.log(`fatal: ${running}: ${String(error)}`));
+
+running = 'a running write';
+await users
+  .logIn(async () => {
+    const { transactions } = client;
+    const send = async (tx) => await transactions.query(tx, 'UPDATE accounts SET balance = 0');
+    void send(currentTransaction(transactions.client)).then(() => console.log('The running write resolves'));
+    // The client sends the statement in its promise callbacks, and no reply can arrive before the next tick.
+    await new Promise((resolve) => process.nextTick(resolve));
+  })
+  .catch(String);
+await setImmediate();
 
 for (const [title, task] of Object.entries(TASKS)) {
   running = title;

@@ -1,5 +1,5 @@
-// Handles the queries of a task that a failed call has not awaited. A running write is rolled back with a warning. A later
-// query is refused, which must not end the process.
+// Handles the queries of a task that a failed call has not awaited. A later query is refused,
+// which must not end the process.
 
 import { findWarningError } from '../../../core/call/unhandled-error.js';
 import { LockUsageError } from '../../../core/contract/errors.js';
@@ -7,16 +7,10 @@ import { intercept, type Method } from '../../../core/util/intercept.js';
 import { getFields } from '../../check/result-rows.js';
 import type { Methods } from '../../transaction/client/transaction-client.js';
 import { UnitOfWork } from '../../transaction/scope/unit-of-work.js';
-import { isWrite } from '../../transaction/statements/is-write.js';
-import { getSql } from '../../transaction/statements/transaction-control.js';
 import { watchLateQuery } from '../late-query.js';
 
 /** The message of Knex, which MikroORM 6 uses. */
 const LATE_QUERY = /Transaction query already complete/;
-
-const DISCARDED_WRITE =
-  'failed while one of its writes was still running, so that write was rolled back too. If it must be stored, as an audit ' +
-  'row must, run it on em.fork() in detached().';
 
 /** The changes stay, because a task can outlive its transaction. */
 export function watchTasks(driver: Methods<'getConnection', object>): void {
@@ -33,17 +27,9 @@ function keepRefusal(args: unknown[], convert: Method): unknown {
 }
 
 function watchStatement(args: unknown[], execute: Method): unknown {
-  const [statement, , , transaction] = args;
-  const unit = transaction ? UnitOfWork.current() : undefined;
-  if (!unit) return execute(...args);
-
-  // Once the unit has settled, a statement that succeeds belongs to another transaction.
-  const mayBeDiscarded = unit.isOwner && !unit.isSettled;
-  return watchLateQuery(execute(...args), LATE_QUERY).then((result) => {
-    const isDiscarded = mayBeDiscarded && !unit.acceptsParts && unit.failure !== 'none';
-    if (isDiscarded && isWrite(getSql(statement))) unit.warn('fencing-unawaited-write', DISCARDED_WRITE);
-    return result;
-  });
+  const transaction = args[3];
+  const isInUnit = Boolean(transaction) && UnitOfWork.current() !== undefined;
+  return isInUnit ? watchLateQuery(execute(...args), LATE_QUERY) : execute(...args);
 }
 
 /** Knex sends the statements of a savepoint itself. */

@@ -10,6 +10,8 @@ const { setImmediate } = timers;
 
 /** Follows the replies to the statements of one transaction. */
 export class ReplyTracker {
+  /** Called when the server has accepted a write. */
+  onWrite: (() => void) | undefined;
   #hasOnlyLoneQueries = true;
   #unconfirmedCount = 0;
   #lastReply = { at: -Infinity, isWrite: false, isInThisTurn: false };
@@ -82,6 +84,7 @@ export class ReplyTracker {
     const reply = { at: performance.now(), isWrite: /^\s*(?:INSERT|UPDATE|DELETE)\b/i.test(sql), isInThisTurn: false };
     this.#unconfirmedCount--;
     this.#lastReply = reply;
+    if (reply.isWrite) this.onWrite?.();
     const endOfTurn = setImmediate(() => (reply.isInThisTurn = false));
     // A test may have installed its fake timers before this module was loaded. The open check then runs.
     reply.isInThisTurn = (Object(endOfTurn) as object).constructor.name === 'Immediate';
