@@ -25,7 +25,7 @@ describe.each(VERSIONS)('a registered client of Prisma %i', (_, folder) => {
     'is refused before BEGIN if it has no %s',
     async (name) => {
       const prisma = await open(undefined, unwrapped);
-      const begin = jest.spyOn(prisma, '$transaction');
+      const begin = jest.spyOn(prisma, '$transaction').mockRejectedValue(new Error('BEGIN'));
       const call = run(hide(prisma, name), () => add(prisma));
 
       await expect(call).rejects.toMatchObject(refusalOf('fencing-missing-internal'));
