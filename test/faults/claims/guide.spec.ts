@@ -152,7 +152,11 @@ describe('the edit lock of the guide, on two instances', () => {
     const execute: FenceExecutor = async (sql, params) => (await database.query(sql, params)).rowCount;
     const check = async (fence: Parameters<typeof guard>[0]) => {
       await database.query('BEGIN');
-      await guard(fence, execute, { engine: 'postgres', table }).finally(() => database.query('COMMIT'));
+      try {
+        await guard(fence, execute, { engine: 'postgres', table });
+      } finally {
+        await database.query('COMMIT');
+      }
     };
     await locker.claim('report', { owner: 'ann', ttl: '1m' });
     const former = (await locker.getClaim('report'))!;
