@@ -208,8 +208,8 @@ describe('in a process of its own', () => {
   });
 
   it.each(['shutdown', 'loss'])('the process outlives a waiting call that ends with a %s', async (scenario) => {
-    const { output } = await run(scenario);
-    expect(output).toMatch(/Nobody has handled the error .*(shut|lost)[^]*The process lives/);
+    const output = expect.stringMatching(/Nobody has handled the error .*(shut|lost)[^]*The process lives/);
+    expect(await run(scenario)).toEqual({ code: 0, output });
   });
 
   it('a script whose holder has failed with that error lives, but exits with 1', async () => {
