@@ -24,6 +24,7 @@ import { SentinelServer } from '../../support/servers/sentinel-server.js';
 import { LOCKER, DATABASE } from '../../support/servers/sql-accounts.js';
 import { type SqlServer, startMariadb, startPostgres } from '../../support/servers/sql-server.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
+import { runCli } from '../../support/cli/cli-process.js';
 
 const openssl = (args: readonly string[]): Promise<unknown> => promisify(execFile)('openssl', args);
 const NOBODY_UID = 65_534;
@@ -256,7 +257,7 @@ describe('TLS certificates are verified unless the user opts out', () => {
     }
   }, 120_000);
 
-  it('verifies a MariaDB server, and its host name only with `sslmode=verify-full`', async () => {
+  it('verifies a MariaDB server, and with an own CA its host name only with `sslmode=verify-full`', async () => {
     const start = async ({ key, crt }: Identity): Promise<SqlServer> => {
       const server = await startMariadb({ config: { 'ssl-cert': crt, 'ssl-key': key } });
       await server.createTable(lockTableDdl('mariadb'), 'nestjs_locked');
@@ -275,6 +276,14 @@ describe('TLS certificates are verified unless the user opts out', () => {
       expect(await connect(matching, `sslmode=require&ssl-ca=${certificates.wrongCa}`)).toMatchObject(BACKEND_ERROR);
       expect(await connect(matching, 'sslmode=require')).toMatchObject(BACKEND_ERROR);
       expect(await connect(mismatched, 'ssl-mode=REQUIRED')).toBe('done');
+
+      // Node.js reads its authorities at startup, so this needs a process. The test CA stands in for a public one.
+      const runWithPublicCa = ({ url }: SqlServer) => {
+        const target = `${url.replace('127.0.0.1', 'localhost')}?sslmode=require`;
+        return runCli(['run', 'order', '--url', target, '--', 'echo', 'done'], { NODE_EXTRA_CA_CERTS: certificates.ca });
+      };
+      expect(await runWithPublicCa(mismatched)).toMatchObject({ code: 69, stdout: '' });
+      expect(await runWithPublicCa(matching)).toMatchObject({ code: 0, stdout: 'done\n' });
     } finally {
       await matching.stop();
       await mismatched.stop();

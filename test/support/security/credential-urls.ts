@@ -41,7 +41,7 @@ export const WELL_FORMED: readonly UrlBuilder[] = [
   ...(['mysql', 'mariadb'] as const).flatMap((scheme): UrlBuilder[] => [
     ({ mariadb }) => `${scheme}://locker:${plain}@127.0.0.1:${mariadb}/locked`,
     ({ mariadb }) => `${scheme}://locker:${encoded}@localhost:${mariadb}/locked`,
-    ({ mariadb }) => `${scheme}://locker:${plain}@127.0.0.1:${mariadb}/locked?sslmode=require`,
+    ({ mariadb }) => `${scheme}://locker:${plain}@localhost:${mariadb}/locked?sslmode=require`,
   ]),
   ({ zookeeper }) => `zookeeper://alice:${plain}@127.0.0.1:${zookeeper}`,
   ({ zookeeper }) => `zookeeper://alice:${encoded}@127.0.0.1:${zookeeper},localhost:${zookeeper}?session=4s`,

@@ -52,7 +52,13 @@ describe('database URLs written for other clients', () => {
     // MySQL
     ['mysql://db/x?ssl-mode=DISABLED', { ...MYSQL, ssl: false }],
     ['mysql://db/x?ssl-mode=REQUIRED', { ...MYSQL, ssl: NO_VERIFY }],
-    ['mysql://db/x?ssl-mode=verify_ca', { ...MYSQL, ssl: VERIFY_CA }],
+    ['mysql://db/x?sslmode=require', { ...MYSQL, ssl: VERIFY_IDENTITY }],
+    ['mysql://db/x?sslmode=prefer', { ...MYSQL, ssl: VERIFY_IDENTITY }],
+    ['mysql://db/x?ssl-mode=verify_ca', { ...MYSQL, ssl: VERIFY_IDENTITY }],
+    [
+      `mysql://10.0.0.1/x?sslmode=verify-ca&ssl-ca=${pem}`,
+      { ...MYSQL, host: '10.0.0.1', ssl: { ...VERIFY_CA, ca: content } },
+    ],
     ['mysql://db/x?ssl-mode=VERIFY_IDENTITY', { ...MYSQL, ssl: VERIFY_IDENTITY }],
     [`mysql://db/x?ssl-mode=REQUIRED&ssl-ca=${pem}`, { ...MYSQL, ssl: { ...VERIFY_CA, ca: content } }],
     // Prisma
@@ -68,7 +74,7 @@ describe('database URLs written for other clients', () => {
     [`mysql://db/x?sslcert=${pem}`, { ...MYSQL, ssl: { ...VERIFY_CA, ca: content } }],
     [
       `mysql://db/x?sslidentity=${pem}&sslpassword=secret`,
-      { ...MYSQL, ssl: { ...VERIFY_CA, pfx: content, passphrase: 'secret' } },
+      { ...MYSQL, ssl: { ...VERIFY_IDENTITY, pfx: content, passphrase: 'secret' } },
     ],
   ])('parses %s', (url, { engine, ...driverOptions }) => {
     expect(parseServerUrl(url)).toEqual({ engine, driverOptions, backendOptions: {} });
@@ -84,6 +90,7 @@ describe('database URLs written for other clients', () => {
     ['host name verification for an IP address', 'mysql://10.0.0.1/x?sslmode=verify-full', 'url'],
     ['TLS that is both disabled and required', 'postgres://db/x?sslmode=disable&sslaccept=strict', 'sslmode'],
     ['the default CAs without TLS', 'postgres://db/x?sslmode=disable&sslrootcert=system', 'sslmode'],
+    ['an IP address without a CA of its own', 'mysql://10.0.0.1/x?sslmode=require', 'url'],
     ['two TLS mode parameters', 'mysql://db/x?sslmode=no-verify&ssl-mode=VERIFY_IDENTITY', 'ssl-mode'],
     ['a missing CA file', 'postgres://db/x?sslrootcert=/nowhere/canary.pem', 'sslrootcert'],
     ['an unknown TLS mode', 'mysql://db/x?ssl-mode=canary', 'ssl-mode'],

@@ -26,7 +26,7 @@ describe('an unknown URL parameter', () => {
     expect(error.message).toContain(`Use \`${replacement}\``);
     expect(error.message).not.toContain('poolSize');
     expect(parseServerUrl(url.replace(/\?.*/, `?${replacement}`))?.driverOptions['ssl']).toEqual(
-      replacement === 'sslmode=disable' ? false : { rejectUnauthorized: true },
+      replacement === 'sslmode=disable' ? false : expect.objectContaining({ rejectUnauthorized: true }),
     );
   });
 
