@@ -1,8 +1,10 @@
 import { inspect } from 'node:util';
 import { zookeeper, type ZookeeperLockOptions } from '../../../../lib/backends/zookeeper/index.js';
 import { parseZookeeperUrl } from '../../../../lib/backends/zookeeper/zookeeper.url.js';
+import { Locker } from '../../../../lib/core/index.js';
 import { allowWarnings } from '../../../support/allow-warnings.js';
 import { realProcess } from '../../../support/core/fixture.js';
+import { refusalOf } from '../../../support/refusal-of.js';
 
 allowWarnings(/^NESTJS_LOCKED_ZOOKEEPER .* contains a comma/);
 
@@ -136,6 +138,13 @@ describe('zookeeper() options', () => {
       code: 'NESTJS_LOCKED_ZOOKEEPER',
       message: expect.stringContaining('contains a comma') as string,
     });
+  });
+
+  it('refuses hosts in the chroot before it connects', async () => {
+    const locker = new Locker(zookeeper({ url: 'zookeeper://127.0.0.1:1/shop,127.0.0.1:2/shop' }));
+    await expect(locker.ping()).rejects.toMatchObject(refusalOf('zookeeper-hosts-in-chroot'));
+    await expect(locker.acquire('order')).rejects.toMatchObject(refusalOf('zookeeper-hosts-in-chroot'));
+    await locker.close();
   });
 
   it('does not expose credentials when the backend is inspected or serialised', () => {
