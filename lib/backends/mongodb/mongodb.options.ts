@@ -13,8 +13,9 @@ import {
 import { compareAndSwapBackend, type CompareAndSwapOptions } from '../compare-and-swap/index.js';
 import { MongodbAdapter } from './mongodb.adapter.js';
 import { BACKEND_NAME } from './mongodb.errors.js';
-import { borrowClient, type MongodbSource, ownClient } from './mongodb.source.js';
+import { borrowClient, type MongodbSource } from './mongodb.source.js';
 import { createClient, type MongoClientClass } from './mongodb.url.js';
+import { OwnClient } from './own-client.js';
 
 /** In older versions, `findOneAndUpdate` and `withTransaction` have other results. */
 const MINIMUM_DRIVER = '6.0.0';
@@ -82,7 +83,7 @@ export function createSource(options: MongodbLockOptions, Client: MongoClientCla
 
   // Reports an invalid URL now. A client that never connects holds no resources.
   createClient(Client, url);
-  return ownClient((timeoutMs) => createClient(Client, url, timeoutMs), database, collection);
+  return new OwnClient((timeoutMs) => createClient(Client, url, timeoutMs), database, collection);
 }
 
 function validateDatabaseName(name: unknown): string | undefined {

@@ -42,6 +42,10 @@ export const TIMEOUT_SHARES = {
   mongodbReply: 0.98,
   /** The driver reports why no server is usable, for example that it is too old, only after this time. */
   mongodbServerSelection: 0.75,
+  /** The time without any reply after which a second client is tried. A renewal's retry comes later. */
+  mongodbSilence: 0.5,
+  /** How long a request waits for that client. The rest of `mongodbReply` is left for the request. */
+  mongodbSecondClient: 0.25,
   /** The driver's other timeouts, which clean up after a request has timed out. Until then, a late renewal counts. */
   mongodbDriver: 2.5,
   /** Connecting and creating the collection take several requests. */

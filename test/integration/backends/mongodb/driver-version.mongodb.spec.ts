@@ -35,13 +35,15 @@ describe('a MongoDB client with timeoutMS', () => {
 
   async function start(applicationClient: MongodbClient): Promise<void> {
     const backend = mongodb({ client: applicationClient });
-    await backend.ping();
-    await backend.close?.();
+    await backend.ping().finally(() => backend.close?.());
   }
 
-  it('causes a warning if the driver drops the write concern, as 6.11.0 to 6.13.0 do (imitated)', async () => {
-    await start(imitateDriver(true));
-    expect(warnings).toEqual([expect.stringMatching(/^NESTJS_LOCKED_MONGODB .*discards the write concern.*6\.13\.1/)]);
+  it('is refused if the driver drops the write concern, as 6.11.0 to 6.13.0 do (imitated)', async () => {
+    await expect(start(imitateDriver(true))).rejects.toMatchObject({
+      code: 'LOCK_BACKEND',
+      transient: false,
+      message: expect.stringMatching(/discards the write concern.*6\.13\.1/),
+    });
   });
 
   it('causes no warning if the driver keeps the write concern', async () => {
