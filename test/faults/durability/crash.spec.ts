@@ -19,6 +19,15 @@ describe('a crash on a slow disk (imitated)', () => {
     }, firstInQuickRun(ALL_WRITES));
   });
 
+  describe('postgres with synchronous_commit=off', () => {
+    describeCrashes(async (environment) => {
+      const config = { synchronous_commit: 'off' };
+      const server = await startSqlServer('postgres', { syncs: true, environment, config });
+      await createLockTables(server);
+      return { server, url: server.url };
+    }, firstInQuickRun(ALL_WRITES));
+  });
+
   describe('redis with appendfsync always', () => {
     describeCrashes(async (environment) => {
       const server = await startRedis({ config: { appendfsync: 'always' }, environment });

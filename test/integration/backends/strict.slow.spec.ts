@@ -102,17 +102,21 @@ describe('strict on Redis', () => {
   });
 });
 
-describe.each([
-  ['postgres', 'sql-synchronous-commit', 'ALTER ROLE locker SET synchronous_commit =', postgres],
-  ['mariadb', 'sql-flush-log', 'SET GLOBAL innodb_flush_log_at_trx_commit =', mysql],
-] as const)('strict on %s', (engine, id, setDurability, open) => {
+async function startWithTables(engine: 'postgres' | 'mariadb'): Promise<SqlServer> {
+  const server = await startSqlServer(engine);
+  await server.createTable(lockTableDdl(engine), 'nestjs_locked');
+  await server.createTable(markTableDdl(engine), 'nestjs_locked_marks');
+  await server.createTable(fenceTableDdl(engine), 'nestjs_locked_fences');
+  return server;
+}
+
+describe('strict on mariadb', () => {
+  const id = 'sql-flush-log';
+  const setDurability = 'SET GLOBAL innodb_flush_log_at_trx_commit =';
   let server: SqlServer;
   const administer = (sql: string) => withSql(server.adminUrl, (query) => query(sql));
   beforeAll(async () => {
-    server = await startSqlServer(engine);
-    await server.createTable(lockTableDdl(engine), 'nestjs_locked');
-    await server.createTable(markTableDdl(engine), 'nestjs_locked_marks');
-    await server.createTable(fenceTableDdl(engine), 'nestjs_locked_fences');
+    server = await startWithTables('mariadb');
   }, 120_000);
   afterEach(() => administer(`${setDurability} 1`));
   afterAll(() => server.stop());
@@ -128,8 +132,8 @@ describe.each([
   });
 
   it.each([
-    ['its driver', (url: string) => open({ url })],
-    ['TypeORM', (url: string) => typeorm({ dataSource: new DataSource({ type: engine, url }) })],
+    ['its driver', (url: string) => mysql({ url })],
+    ['TypeORM', (url: string) => typeorm({ dataSource: new DataSource({ type: 'mariadb', url }) })],
   ])('checks a server that was down at startup before the first lock, with %s', async (_, openBackend) => {
     await administer(`${setDurability} 0`);
     const proxy = await TcpProxy.start(server.url);
@@ -141,23 +145,21 @@ describe.each([
     await expect(app.get(LockService).acquire('late')).rejects.toMatchObject(refusalOf(id));
   });
 
-  if (engine === 'mariadb') {
-    it.each([
-      [1, 'ok'],
-      [2, 'warning'],
-      [3, 'ok'],
-    ])('agrees with doctor that innodb_flush_log_at_trx_commit = %d is %s', async (value, status) => {
-      await administer(`${setDurability} ${String(value)}`);
-      expect(await mysqlEngine.checkSettings!({ url: server.url, options: {} })).toMatchObject([{ status }]);
-      const locking = lockOnce({ backend: server.url });
-      if (status === 'ok') expect([await locking, warnings]).toEqual(['locked', []]);
-      else await expect(locking).rejects.toMatchObject(refusalOf(id));
-    });
-  }
+  it.each([
+    [1, 'ok'],
+    [2, 'warning'],
+    [3, 'ok'],
+  ])('agrees with doctor that innodb_flush_log_at_trx_commit = %d is %s', async (value, status) => {
+    await administer(`${setDurability} ${String(value)}`);
+    expect(await mysqlEngine.checkSettings!({ url: server.url, options: {} })).toMatchObject([{ status }]);
+    const locking = lockOnce({ backend: server.url });
+    if (status === 'ok') expect([await locking, warnings]).toEqual(['locked', []]);
+    else await expect(locking).rejects.toMatchObject(refusalOf(id));
+  });
 
   it('refuses every lock of a Locker that has not pinged, and leaves the key free', async () => {
     await administer(`${setDurability} 0`);
-    const locker = new Locker(open({ url: server.url }), { lease: '5m', operationTimeout: '20s' });
+    const locker = new Locker(mysql({ url: server.url }), { lease: '5m', operationTimeout: '20s' });
     try {
       for (let i = 0; i < 2; i++) await expect(locker.acquire('key')).rejects.toMatchObject(refusalOf(id));
       await expect(locker.claim('document', { owner: 'editor', ttl: '1m' })).rejects.toMatchObject(refusalOf(id));
@@ -166,8 +168,20 @@ describe.each([
       await locker.close();
     }
   });
+});
 
-  if (engine !== 'postgres') return;
+describe('strict on postgres', () => {
+  let server: SqlServer;
+  const administer = (sql: string) => withSql(server.adminUrl, (query) => query(sql));
+  beforeAll(async () => {
+    server = await startWithTables('postgres');
+  }, 120_000);
+  afterAll(() => server.stop());
+
+  it('accepts a server with synchronous_commit=off, because the grants raise it', async () => {
+    await administer('ALTER ROLE locker SET synchronous_commit = off');
+    expect([await lockOnce({ backend: server.url }), warnings]).toEqual(['locked', []]);
+  });
 
   async function withRowSecurity(table: string, work: () => Promise<void>): Promise<void> {
     await administer(`ALTER TABLE ${table} ENABLE ROW LEVEL SECURITY`);
@@ -180,7 +194,7 @@ describe.each([
 
   it('refuses row-level security on the marks table at the first read', () =>
     withRowSecurity('nestjs_locked_marks', async () => {
-      const locker = new Locker(open({ url: server.url }), { operationTimeout: '20s' });
+      const locker = new Locker(postgres({ url: server.url }), { operationTimeout: '20s' });
       cleanups.push(() => locker.close());
       const reading = locker.getClaim('document');
       await expect(reading).rejects.toMatchObject(refusalOf('sql-row-level-security'));

@@ -113,7 +113,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: configuration', (engine) => 
     ['a wrong password', (url: URL) => (url.password = 'canary'), /credentials/, false],
     ['an unknown database', (url: URL) => (url.pathname = '/canary'), /does not exist|credentials/, false],
     ['a closed port', (url: URL) => (url.port = '1'), /cannot be reached/, true],
-    ['a server without the required TLS', (url: URL) => (url.search = '?sslmode=require'), /TLS/, false],
+    ['a server without the required TLS', (url: URL) => (url.search = '?sslmode=no-verify'), /TLS/, false],
   ])('reports %s without exposing the password', async (_case, misconfigure, message, transient) => {
     const url = new URL(fixture.server.url);
     url.password = 'canary';
@@ -180,17 +180,15 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: configuration', (engine) => 
     expect(await locker.using('truncated', (lease) => lease.token)).toBeGreaterThan(before);
   });
 
+  if (engine !== 'mariadb') return;
+
   it('warns if the server can lose its latest grants in a crash', async () => {
-    const [misconfigure, restore] =
-      engine === 'postgres'
-        ? [`ALTER ROLE locker SET synchronous_commit = off`, `ALTER ROLE locker RESET synchronous_commit`]
-        : ['SET GLOBAL innodb_flush_log_at_trx_commit = 2', 'SET GLOBAL innodb_flush_log_at_trx_commit = 1'];
-    await fixture.sql(misconfigure);
+    await fixture.sql('SET GLOBAL innodb_flush_log_at_trx_commit = 2');
     const warnings: string[] = [];
     await withBackend({ url: fixture.server.url, onWarning: (message) => warnings.push(message) }, (backend) =>
       backend.ping(),
     );
-    await fixture.sql(restore);
+    await fixture.sql('SET GLOBAL innodb_flush_log_at_trx_commit = 1');
     expect(warnings).toEqual([expect.stringMatching(/crash, the latest grants can be lost/)]);
   });
 });
