@@ -127,6 +127,14 @@ export const VERSIONS = {
     specs: ['clients/mikro-orm/branches'],
   },
 
+  'mongodb-8': {
+    title: 'the MongoDB driver 8',
+    node: 24,
+    specs: ['test/integration/backends/mongodb/', 'test/integration/fencing/clients/mongodb/'],
+    packages: { mongodb: 8 },
+    keepsOtherPackages: true,
+  },
+
   'prisma-8': { title: 'Prisma 8', tag: 'prisma' },
   'prisma-7': { title: 'Prisma 7', needs: ['tools/prisma'], tag: 'prisma' },
   'prisma-6': { title: 'Prisma 6', needs: ['tools/prisma-6'], tag: 'prisma' },

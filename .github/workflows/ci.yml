@@ -61,6 +61,7 @@ jobs:
           - --all --only nestjs-11
           - --all --with nestjs-11,kafka test/faults/messages/
           - --all --only nestjs-10
+          - --extras --project mongodb --only mongodb-8
           - --only mikro-orm-7 --with postgres,mariadb,mysql
           - --only mikro-orm-7.1 --with postgres
           - --slow --with prisma-7,prisma-6,other-drivers,better-sqlite3,postgres,mariadb,mysql
