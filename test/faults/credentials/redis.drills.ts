@@ -7,7 +7,7 @@ import { type RedisServer, startRedis } from '../../support/servers/redis-server
 import { DRILL_TIMEOUT_MS, expectNoLossInDrill } from './drill.js';
 import { RedisAccount } from './redis.account.js';
 
-/** Runs the drill on a single Redis, Sentinel and a cluster, with the option `credentials` and with a borrowed client. */
+/** Runs the drill on a single Redis, Sentinel and a cluster, with the option `credentials` and with the user's client. */
 export function describeRedisDrills(title: string, getDriver: () => Ioredis): void {
   describe(title, () => {
     let single: RedisServer;
@@ -31,7 +31,7 @@ export function describeRedisDrills(title: string, getDriver: () => Ioredis): vo
       });
     }
 
-    function borrow<Client extends Redis | Cluster>(client: Client): Client {
+    function track<Client extends Redis | Cluster>(client: Client): Client {
       clients.push(client);
       // The drill kills its connections.
       client.on('error', () => undefined);
@@ -56,7 +56,7 @@ export function describeRedisDrills(title: string, getDriver: () => Ioredis): vo
       async () => {
         const account = await RedisAccount.create(sentinel.servers);
         const { host, port } = await sentinel.master();
-        const client = borrow(new (getDriver().Redis)({ host, port, ...account.login }));
+        const client = track(new (getDriver().Redis)({ host, port, ...account.login }));
         const onChange = (): void => void (client.options.password = account.login.password);
         await drill(account, () => ({ client, minReplicas: 1 }), onChange);
       },
@@ -69,7 +69,7 @@ export function describeRedisDrills(title: string, getDriver: () => Ioredis): vo
         const account = await RedisAccount.create(cluster.nodes);
         const nodes = cluster.nodes.map(({ host, port }) => ({ host, port }));
         const redisOptions = { ...account.login };
-        const client = borrow(new (getDriver().Cluster)(nodes, { redisOptions }));
+        const client = track(new (getDriver().Cluster)(nodes, { redisOptions }));
         // The application's own nodes need this on ioredis 6, which gives them a copy of `redisOptions`.
         client.on('+node', (node: Redis) => (node.options.password = account.login.password));
         const onChange = (): void => {

@@ -1,89 +1,41 @@
 /* A proxy imitates a firewall that has forgotten the open connections. New connections work. */
-import { Redis } from 'ioredis';
-import { createClient } from 'redis';
-import { redis, redisQuorum } from '../../../lib/backends/redis/index.js';
-import { type LockBackend, Locker } from '../../../lib/core/index.js';
+import { redis, type RedisTarget } from '../../../lib/backends/redis/index.js';
+import { Locker } from '../../../lib/core/index.js';
+import { REDIS_DRIVERS, RedisClients } from '../../support/clients/redis-clients.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 
-const ADVICE = /Pass `url` instead.*`socketTimeout` only on a client that serves nothing but locks/;
-
 let server: RedisServer;
-let proxy: TcpProxy;
-const cleanups: (() => unknown)[] = [];
 
 beforeAll(async () => {
   server = await startRedis();
-  proxy = await TcpProxy.start(server.adminUrl);
 }, 120_000);
 
-afterEach(async () => {
-  for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
-});
+afterAll(() => server.stop());
 
-afterAll(async () => {
-  await proxy.close();
-  await server.stop();
-});
+it.concurrent.each(['a URL', ...REDIS_DRIVERS])('keeps a lease, and serves further calls, with %s', async (name) => {
+  const proxy = await TcpProxy.start(server.url);
+  const clients = new RedisClients();
+  const target: RedisTarget =
+    name === 'a URL' ? { url: proxy.url } : { client: await clients.connect(name, proxy.url) };
+  const locker = new Locker(redis(target));
+  const getExpiry = (): Promise<number> => server.administer((admin) => admin.pexpiretime(`lock:${name}`));
 
-function createIoredis(options: { socketTimeout?: number } = {}): Redis {
-  const client = new Redis(proxy.url, options).on('error', () => undefined);
-  cleanups.push(() => client.disconnect());
-  return client;
-}
+  try {
+    await pollUntil('Redis replies', () => locker.ping().then(() => true));
+    const lease = await locker.acquire(name);
+    proxy.freeze();
+    const expiry = await getExpiry();
 
-async function createNodeRedis() {
-  const client = createClient({ url: proxy.url }).on('error', () => undefined);
-  cleanups.push(() => client.destroy());
-  return await client.connect();
-}
+    await pollUntil('the lease is renewed or lost', async () => (await getExpiry()) > expiry || lease.signal.aborted);
 
-async function connectAndFreeze(backend: LockBackend): Promise<Locker> {
-  const locker = new Locker(backend);
-  cleanups.push(() => locker.close({ drain: 0 }));
-  await pollUntil('Redis replies', () => locker.ping().then(() => true));
-
-  proxy.freeze();
-  return locker;
-}
-
-it.each([
-  ['ioredis', createIoredis],
-  ['node-redis', createNodeRedis],
-])("recommends a URL if the user's %s client gets no reply", async (_, create) => {
-  const locker = await connectAndFreeze(redis({ client: await create() }));
-
-  await expect(locker.tryAcquire('order')).rejects.toMatchObject({
-    message: expect.stringMatching(ADVICE),
-    transient: true,
-    outcome: 'unknown',
-  });
-});
-
-it('recommends a URL for a client in a quorum', async () => {
-  const others = await Promise.all([startRedis(), startRedis()]);
-  cleanups.push(() => Promise.all(others.map((other) => other.stop())));
-  const backend = redisQuorum([{ client: createIoredis() }, ...others.map(({ url }) => ({ url }))]);
-  const locker = await connectAndFreeze(backend);
-  await others[0].kill();
-
-  await expect(locker.tryAcquire('order')).rejects.toMatchObject({ cause: { message: expect.stringMatching(ADVICE) } });
-});
-
-it('does not recommend a URL to a user who has passed one', async () => {
-  const locker = await connectAndFreeze(redis({ url: proxy.url }));
-  const cut = proxy.blackhole('both');
-  cleanups.push(() => cut.remove());
-
-  await expect(locker.tryAcquire('order')).rejects.toMatchObject({ message: expect.not.stringContaining('`url`') });
-});
-
-it.each([
-  ['a URL', () => redis({ url: proxy.url })],
-  ['an ioredis client with `socketTimeout`', () => redis({ client: createIoredis({ socketTimeout: 2_000 }) })],
-])('replaces the dead connection of %s', async (name, createBackend) => {
-  const locker = await connectAndFreeze(createBackend());
-
-  await expect(locker.using(name, { wait: '20s' }, () => 'done')).resolves.toBe('done');
+    expect(lease.signal.aborted).toBe(false);
+    await lease.release();
+    await expect(locker.using(name, () => 'done')).resolves.toBe('done');
+  } finally {
+    await locker.close({ drain: 0 });
+    await clients.close();
+    await proxy.close();
+  }
 });

@@ -1,6 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { randomUUID } from 'node:crypto';
-import { Redis } from 'ioredis';
 import { redis } from '../../../lib/backends/redis/index.js';
 import { type Lease, LockBackendError, type Locker } from '../../../lib/core/index.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
@@ -55,8 +54,7 @@ describe('redis: lost replies', () => {
 
   it('acquire, resent by the driver long after the caller gave up: frees the key', async () => {
     // BullMQ requires this setting: commands wait indefinitely for a connection.
-    const client = new Redis(proxy.url, { maxRetriesPerRequest: null });
-    const backend = redis({ client });
+    const backend = redis({ url: proxy.url, connection: { maxRetriesPerRequest: null } });
     await backend.ping();
     const lost = loseReplyTo('acquire').then(() => proxy.refuse());
     const request = {
@@ -75,7 +73,6 @@ describe('redis: lost replies', () => {
     await proxy.heal();
     await pollUntil('the key is free', async () => (await fixture.admin.exists('lock:order')) === 0);
     await backend.close!();
-    client.disconnect();
   });
 
   it('release: reports success, and does not affect the next holder', async () => {

@@ -4,6 +4,7 @@ import type { Ioredis } from '../../../lib/backends/redis/client/client.source.j
 import { redis } from '../../../lib/backends/redis/index.js';
 import { openRedis } from '../../../lib/backends/redis/redis.options.js';
 import { type LockBackend, Locker } from '../../../lib/core/index.js';
+import { REDIS_DRIVERS, RedisClients } from '../../support/clients/redis-clients.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { ADMIN, type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
@@ -63,17 +64,16 @@ describe('redis: the address leads to a read-only replica', () => {
     });
   });
 
-  it("leaves the replica with the user's client only if that has `reconnectOnError`", async () => {
+  it.each(REDIS_DRIVERS)('resends a request with a client of %s, which itself stays on the replica', async (driver) => {
     const proxy = await startProxy();
-    const plain = new ioredis5.Redis(proxy.url);
-    const advised = new ioredis5.Redis(proxy.url, {
-      reconnectOnError: (error) => error.message.startsWith('READONLY'),
-    });
-    cleanups.push(() => Promise.all([plain.quit(), advised.quit()]));
-    await Promise.all([plain.ping(), advised.ping()]);
+    const clients = new RedisClients();
+    cleanups.push(() => clients.close());
+    const locks = createLocker(redis({ client: await clients.connect(driver, proxy.url) }), 20_000);
+
+    const result = locks.using('item', { wait: 0 }, () => 'done');
+    await pollUntil('the request was rejected twice', async () => proxy.acceptedCount > 3);
     proxy.retarget(master.url);
-    const adviceError = { ...REPLICA_ERROR, message: expect.stringContaining('`reconnectOnError`') };
-    await expect(createLocker(redis({ client: plain })).ping()).rejects.toMatchObject(adviceError);
-    expect(await createLocker(redis({ client: advised })).using('item', () => 'done')).toBe('done');
+
+    expect(await result).toBe('done');
   });
 });

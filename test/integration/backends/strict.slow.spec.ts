@@ -94,12 +94,6 @@ describe('strict on Redis', () => {
     cleanups.push(() => proxy.close());
     await expect(starting).rejects.toMatchObject(refusalOf('redis-eviction'));
   });
-
-  it('refuses duplicate nodes of a quorum', async () => {
-    const urls = [servers[0].url, servers[1].url, `${servers[0].url}/0`];
-    await expectOnlyStrictRefuses('redis-duplicate-nodes', { backend: redisQuorum(urls.map((url) => ({ url }))) });
-    expect(warnings).toEqual([expect.stringContaining('the same server')]);
-  });
 });
 
 async function startWithTables(engine: 'postgres' | 'mariadb'): Promise<SqlServer> {

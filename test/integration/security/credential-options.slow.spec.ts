@@ -8,14 +8,11 @@ import { sqlite } from '../../../lib/backends/sql/sqlite/index.js';
 import { typeorm } from '../../../lib/backends/typeorm/index.js';
 import { isLockError } from '../../../lib/core/contract/errors.js';
 import type { LockBackend } from '../../../lib/core/index.js';
-import { allowWarnings } from '../../support/allow-warnings.js';
 import { sqliteDriver } from '../../support/clients/sqlite-engines.js';
 import { freePorts } from '../../support/free-ports.js';
 import { SECRETS, findLeaks } from '../../support/security/canary.js';
 import { exerciseBackend, listLeaks, type Attempt } from '../../support/security/exercise-backend.js';
 import { LogRecorder } from '../../support/security/log.recorder.js';
-
-allowWarnings(/^NESTJS_LOCKED_REDIS .* are the same server/);
 
 const [username, password] = ['alice', SECRETS.special];
 const host = '127.0.0.1';
@@ -36,8 +33,9 @@ const SOURCES: Readonly<Record<string, (port: number) => unknown>> = {
     redis({ client: createClient(port), compat: 'redlock' }),
   "the user's cluster": (port) => redis({ client: createCluster(port) }),
   'a quorum of URLs': (port) =>
-    redisQuorum([1, 2, 3].map((db) => ({ url: `redis://:${SECRETS.plain}@${host}:${port}/${db}` }))),
-  "a quorum of the user's clients": (port) => redisQuorum([1, 2, 3].map(() => ({ client: createClient(port) }))),
+    redisQuorum([port, 1, 2].map((nodePort) => ({ url: `redis://:${SECRETS.plain}@${host}:${nodePort}` }))),
+  "a quorum of the user's clients": (port) =>
+    redisQuorum([port, 1, 2].map((nodePort) => ({ client: createClient(nodePort) }))),
   'a connection to PostgreSQL': (port) =>
     typeorm({ connection: { type: 'postgres', host, port, username, password, database: 'x' } }),
   'the URL of a connection': (port) =>

@@ -20,7 +20,7 @@ beforeAll(async () => {
 }, 120_000);
 afterAll(() => Promise.all([proxy, ...shards].map((server) => server.stop())));
 
-it('starts with a warning, and gives no key of a burst a second holder', async () => {
+it('starts with a warning once the risk is accepted, and gives no key of a burst a second holder', async () => {
   const [example = ''] = await readCodeBlocks('docs/backends/redis.md', 'Sharding proxies');
   const code = replacePassage(example, 'redis://twemproxy:22121', proxy.url);
   const { lockModule } = await importCode<{ lockModule: DynamicModule }>(`

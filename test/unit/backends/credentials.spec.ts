@@ -106,7 +106,7 @@ describe('the option `credentials`', () => {
     expect(() => typeorm({ url: 'sqlite:./locks.db', credentials })).toThrow(refusal('credentials'));
   });
 
-  it('is refused with a borrowed Redis client', () => {
+  it("is refused with the user's Redis client", () => {
     for (const client of [new ioredis.Redis(REDIS_URL, { lazyConnect: true }), createClient({ url: REDIS_URL })]) {
       const target = { client, credentials };
       expect(() => redis(target)).toThrow(refusal('`credentialsProvider`'));
@@ -149,7 +149,7 @@ describe('the option `credentials`', () => {
   );
 });
 
-describe('the duplicate of a borrowed ioredis client', () => {
+describe("the duplicate of the user's ioredis client", () => {
   /** @param customize stands for the code in an overridden `duplicate()` */
   function duplicate(
     customize?: (options: ioredis.RedisOptions) => void,

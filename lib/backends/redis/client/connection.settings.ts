@@ -2,13 +2,16 @@ import type { ClusterOptions, RedisOptions } from 'ioredis';
 import { TIMEOUT_SHARES } from '../../../core/contract/timeout-shares.js';
 import { exponentialDelay } from '../../../core/time/retry.js';
 
+/** How many failed connection attempts a command outlasts. */
+export const MAX_RETRIES_PER_REQUEST = 2;
+
 /**
  * ioredis options for the connections that the backend opens. While the server is unavailable, commands fail instead of
  * staying queued, because a lock that is granted long after the request is useless.
  */
 const CONNECTION_SETTINGS: RedisOptions = {
   keepAlive: 10_000,
-  maxRetriesPerRequest: 2,
+  maxRetriesPerRequest: MAX_RETRIES_PER_REQUEST,
   autoResubscribe: false,
   // A server that refuses a connection says why in its only reply. ioredis would discard that as the reply to CLIENT SETINFO.
   disableClientInfo: true,
@@ -26,7 +29,7 @@ const CONNECTION_SETTINGS: RedisOptions = {
 export const WITHOUT_MAINTENANCE_NOTICES = { maintNotifications: 'disabled' } as const;
 
 /** The results of `reconnectOnError` that make ioredis reconnect. */
-const RECONNECT = { andReject: 1, andResend: 2 } as const;
+export const RECONNECT = { andReject: 1, andResend: 2 } as const;
 
 /** The share of the reply timeout during which a command is resent to a replica. */
 const RESEND_SHARE = 0.9;
@@ -47,7 +50,7 @@ export function getClientOptions(options: RedisOptions, timeoutMs: number, onRea
     connectTimeout: timeoutMs,
     // Closes an unresponsive connection, which would otherwise go unnoticed.
     socketTimeout: timeoutMs,
-    reconnectOnError: reconnectIfReadOnly(RESEND_SHARE * TIMEOUT_SHARES.redisReply * timeoutMs, onReadOnly),
+    reconnectOnError: reconnectIfReadOnly(timeoutMs, onReadOnly),
     ...options,
     ...(!maintNotifications && WITHOUT_MAINTENANCE_NOTICES),
     ...(mustSkipClientInfo && { disableClientInfo: true }),
@@ -60,23 +63,26 @@ export function getClientOptions(options: RedisOptions, timeoutMs: number, onRea
 
 /**
  * READONLY means that the server is a replica. After a failover, its address soon leads to the new master, so the
- * command is resent on a new connection. That ends after `resendPeriodMs`, so that the caller gets the server's error
- * instead of a timeout.
+ * command is resent on a new connection. That ends shortly before the reply timeout, so that the caller gets the server's
+ * error instead of a timeout.
+ *
+ * @returns a function whose `command` is the same object for every error of one command. It defaults to the array of
+ * arguments that ioredis attaches to an error.
  */
-function reconnectIfReadOnly(
-  resendPeriodMs: number,
+export function reconnectIfReadOnly(
+  timeoutMs: number,
   onReadOnly?: OnReadOnly,
-): NonNullable<RedisOptions['reconnectOnError']> {
-  // Every error for one command has the same array of arguments.
+): (error: Error & { readonly command?: { readonly args: object } }, command?: object) => false | 1 | 2 {
+  const resendPeriodMs = RESEND_SHARE * TIMEOUT_SHARES.redisReply * timeoutMs;
   const deadlines = new WeakMap<object, number>();
 
-  return (error: Error & { readonly command?: { readonly args: object } }) => {
+  return (error, command = error.command?.args) => {
     if (!error.message.startsWith('READONLY')) return false;
     onReadOnly?.(error);
-    if (!error.command) return RECONNECT.andReject;
+    if (!command) return RECONNECT.andReject;
     const now = performance.now();
-    const deadline = deadlines.get(error.command.args) ?? now + resendPeriodMs;
-    deadlines.set(error.command.args, deadline);
+    const deadline = deadlines.get(command) ?? now + resendPeriodMs;
+    deadlines.set(command, deadline);
     return now < deadline ? RECONNECT.andResend : RECONNECT.andReject;
   };
 }

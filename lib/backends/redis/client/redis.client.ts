@@ -4,6 +4,12 @@ export interface ScriptClient {
   eval(source: string, keyCount: number, ...rest: (string | number)[]): Promise<unknown>;
 }
 
+/** Runs scripts, and tells when it can. */
+export interface ScriptSender extends ScriptClient {
+  /** Resolves when commands can be sent. Rejects with the error of the last connection attempt. */
+  ready(): Promise<void>;
+}
+
 /**
  * Declared as a method, whose parameters are bivariant, so that each listener can specify the argument types of its
  * event.

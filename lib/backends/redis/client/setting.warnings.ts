@@ -1,6 +1,7 @@
 import type { RedisOptions } from 'ioredis';
 import type { OnWarning } from '../../../core/backend/backend-warnings.js';
 import { explainHost, explainPort } from './address.mistakes.js';
+import type { RedisTarget } from './redis.target.js';
 import { getUrlHosts } from './redis.url.js';
 
 /** A setting, and the advice for it if it is wrong. */
@@ -10,7 +11,9 @@ type Check = readonly [option: string, advice: string | undefined];
  * Names the first setting with which connecting is likely to fail, because that failure looks like an outage. An
  * application starts during an outage, so this only warns. Settings that ioredis ignores are not checked.
  */
-export function warnAboutInvalidSetting(url: string | undefined, options: RedisOptions, onWarning: OnWarning): void {
+export function warnAboutInvalidSetting(target: RedisTarget, onWarning: OnWarning): void {
+  const { url, connection } = target as { readonly url?: string; readonly connection?: RedisOptions };
+  const options = { ...connection };
   const checks = url === undefined ? checkConnection(options) : checkUrl(url, options);
 
   for (const [option, advice] of checks) {

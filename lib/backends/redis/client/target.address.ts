@@ -1,10 +1,11 @@
 import type { RedisOptions } from 'ioredis';
 import { getNodeRedisAddress, type RedisAddress, toRedisAddress } from '../../../core/backend/redis-address.js';
-import { isNodeRedis } from './node-redis.client.js';
+import { isNodeRedis } from './node-redis.duplicate.js';
 import type { RedisTarget } from './redis.target.js';
 
 /**
- * Returns the address of a target that has already been validated, or `undefined` for a cluster or a Sentinel URL.
+ * Returns the address of a target that has already been validated, or `undefined` for a cluster, a Sentinel URL or a
+ * custom connector.
  */
 export function getTargetAddress(target: RedisTarget): RedisAddress | undefined {
   const { url, connection, client } = target as {
@@ -26,8 +27,12 @@ function getUrlAddress(url: string): RedisAddress | undefined {
   return toRedisAddress({ host: hostname, port: port || undefined, db: pathname.slice(1) });
 }
 
-function getIoredisAddress({ host, port, path, db, sentinels, name = '' }: RedisOptions): RedisAddress {
-  const address = toRedisAddress({ host: host ?? undefined, port, path, db });
+function getIoredisAddress(options: RedisOptions): RedisAddress | undefined {
+  const { host, port, path, db, tls, sentinels, name = '' } = options;
+  if (options.Connector) return undefined;
+
+  // An address in the TLS options takes precedence.
+  const address = toRedisAddress({ host: tls?.host ?? host ?? undefined, port: tls?.port ?? port, path, db });
   if (!sentinels) return address;
   const servers = sentinels.map((node) => toRedisAddress({ host: node.host, port: node.port ?? 26379 }).server);
   return { ...address, server: `master ${name} of ${servers.sort().join(',')}` };

@@ -83,9 +83,9 @@ export class ShardProbe {
 
     onWarning(
       'redis-sharding-proxy',
-      'Redis is behind a sharding proxy, which is not supported. Each lock is now sent in its own script, and waiters ' +
-        'poll. A shard that is added or removed later goes unnoticed, and can give a key two holders. Connect to one ' +
-        'Redis server or to a cluster instead. That moves the locks, so stop the old processes first.',
+      'Redis is behind a sharding proxy, which is not supported: a shard that is added or removed goes unnoticed, and ' +
+        'can give a key two holders. Connect to one Redis server or to a cluster instead. That moves the locks, so ' +
+        'stop the old processes first.',
     );
     return 'conclusive';
   }

@@ -42,6 +42,18 @@ describe.each(firstInQuickRun(DRIVERS))('SENTINEL FAILOVER on %s', (_name, drive
   }
 
   it(
+    "is safe with the user's client, which itself stays on the old master",
+    run({}, async (fixture) => {
+      const [leader, witness] = fixture.sentinels;
+      const locker = await fixture.connect({ client: fixture.createClient() });
+      await fixture.untilWatched(fixture.sentinels);
+      await expectSafeFailover(locker, () => fixture.switchOver(leader, witness));
+      expect(fixture.warnings).toEqual([]);
+    }),
+    TIMEOUT_MS,
+  );
+
+  it(
     'is safe while the Sentinel that ioredis would ask next hangs',
     run({}, async (fixture) => {
       const [first, second, third] = fixture.sentinels;
@@ -113,10 +125,10 @@ describe('a failover', () => {
   );
 
   it(
-    "is safe after CLIENT PAUSE WRITE, even with the user's client, which cannot follow the Sentinels",
+    'is safe after CLIENT PAUSE WRITE',
     run({}, async (fixture) => {
       const [leader, witness] = fixture.sentinels;
-      const busy = await fixture.connect({ client: fixture.createClient() });
+      const busy = await fixture.connect();
       const idle = await fixture.connect({ client: fixture.createClient() });
       const oldMaster = await fixture.deployment.master();
       const failOver = (): Promise<RedisServer> =>

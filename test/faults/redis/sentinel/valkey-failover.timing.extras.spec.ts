@@ -31,7 +31,7 @@ describe.each(DRIVERS)('SENTINEL FAILOVER on Valkey 9 and %s', (_name, driver) =
   );
 
   it(
-    "is safe with COORDINATED even with the user's client, which cannot follow the Sentinels",
+    "is safe with COORDINATED and the user's client",
     run(async (fixture) => {
       const [leader, witness] = fixture.sentinels;
       const locker = await fixture.connect({ client: fixture.createClient() });

@@ -119,12 +119,10 @@ describe('the list of watched Sentinels', () => {
   );
 
   it(
-    'has only the given Sentinels with updateSentinels: false, none with a client, and none after close()',
+    'has only the given Sentinels with updateSentinels: false, and none after close()',
     run(async (fixture) => {
       const [first, ...others] = fixture.sentinels;
       const locker = await fixture.connect(fixture.through([first], { updateSentinels: false }));
-      const withClient = await fixture.connect({ client: fixture.createClient() });
-      await withClient.using('order', () => undefined);
       await fixture.untilWatched([first]);
       await pause(SEVERAL_ATTEMPTS_MS);
       expect(await Promise.all(others.map((sentinel) => sentinel.countSubscribers()))).toEqual([0, 0]);

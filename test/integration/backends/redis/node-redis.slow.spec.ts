@@ -26,32 +26,20 @@ it('accepts a node-redis 4 client that was created without options', () => {
 });
 
 describe('a node-redis 6 client with `keyPrefix`', () => {
-  let warnings: string[];
-  const onWarning = (message: string): void => void warnings.push(message);
-  beforeEach(() => {
-    warnings = [];
+  it.each(['app:', Buffer.from('app:')])('is refused, also in a quorum: %p', (keyPrefix) => {
+    const client = createClient6({ url: server.url, keyPrefix });
+    const others = [{ url: 'redis://127.0.0.1:1' }, { url: 'redis://127.0.0.1:2' }];
+
+    expect(() => redis({ client })).toThrow(LockOptionsError);
+    expect(() => redisQuorum([{ client }, ...others])).toThrow("`client.duplicate({ keyPrefix: '' })`");
   });
 
-  it('causes a warning that names the fix, and keeps its Redis keys', async () => {
-    const client = await createClient6({ url: server.adminUrl, keyPrefix: 'app:' }).connect();
-    const locker = new Locker(redis({ client, onWarning }));
+  it('keeps its Redis keys after the fix that the error names', async () => {
+    const client = createClient6({ url: server.adminUrl, keyPrefix: 'app:' });
+    const locker = new Locker(redis({ client: client.duplicate({ keyPrefix: '' }) }));
     const keys = await locker.using('order', () => server.administer((admin) => admin.keys('*lock:order')));
     await locker.close();
-    await client.close();
     expect(keys).toEqual(['lock:order']);
-    expect(warnings).toEqual([expect.stringMatching(/keyPrefix "app:".*`connection`/)]);
-  });
-
-  it('causes the warning in a quorum, and for a prefix that is a Buffer', () => {
-    const client = createClient6({ socket: { port: server.port }, keyPrefix: Buffer.from('app:') });
-    redisQuorum([{ client }, { url: 'redis://127.0.0.1:1' }, { url: 'redis://127.0.0.1:2' }], { onWarning });
-    expect(warnings).toEqual([expect.stringContaining('keyPrefix "app:"')]);
-  });
-
-  it('causes no warning after either fix', () => {
-    redis({ client: createClient6({ url: server.url }), onWarning });
-    redis({ connection: { port: server.port, keyPrefix: 'app:' }, onWarning });
-    expect(warnings).toEqual([]);
   });
 });
 
@@ -88,13 +76,5 @@ describe('a client with `legacyMode`', () => {
 
     expect(await takeLock(redis({ client }))).toBe('done');
     await client.close();
-  });
-
-  it('is accepted in a quorum, whose other servers can form the majority', () => {
-    const client = createClient4({ url: server.adminUrl, legacyMode: true });
-
-    expect(() =>
-      redisQuorum([{ client }, { url: 'redis://127.0.0.1:1' }, { url: 'redis://127.0.0.1:2' }]),
-    ).not.toThrow();
   });
 });

@@ -86,28 +86,4 @@ describe('redis: connections', () => {
     await Promise.all([one.close(), two.close({ drain: 0 })]);
     expect(await countConnections()).toBe(0);
   });
-
-  it("throws instead of reporting a busy key while the user's client is in a transaction", async () => {
-    const client = new Redis(server.adminUrl);
-    const locker = new Locker(redis({ client }));
-    await client.multi({ pipeline: false });
-    await expect(locker.tryAcquire('k')).rejects.toMatchObject({
-      code: 'LOCK_BACKEND',
-      message: expect.stringContaining('transaction'),
-    });
-    await client.discard();
-    await locker.using('k', { wait: 0 }, () => undefined);
-    await locker.close();
-    await client.quit();
-  });
-
-  it("leaves the user's client open on close()", async () => {
-    const client = new Redis(server.url);
-    const locker = new Locker(redis({ client }));
-    await locker.using('k', () => undefined);
-    await locker.close();
-    expect(await client.ping()).toBe('PONG');
-    expect(await countConnections()).toBe(1);
-    await client.quit();
-  });
 });

@@ -241,10 +241,11 @@ it('does not keep the process alive while the checks keep failing', async () => 
   const server = await startRedis({ config: { 'min-replicas-to-write': '1' } });
   cleanups.push(() => server.stop());
   const program = `
-    const client = new (require('ioredis'))(process.argv[1]);
-    require('nestjs-locked/redis').redis({ client }).ping().catch((error) => {
+    const sockets = [];
+    require('node:diagnostics_channel').subscribe('net.client.socket', ({ socket }) => sockets.push(socket));
+    require('nestjs-locked/redis').redis({ url: process.argv[1] }).ping().catch((error) => {
       process.stdout.write(String(error.transient));
-      client.stream.unref();
+      for (const socket of sockets) socket.unref();
     });`;
   expect(await runNode(['--eval', program, server.url])).toEqual({ code: 0, output: 'true' });
 });

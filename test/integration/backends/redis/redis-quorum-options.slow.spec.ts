@@ -37,27 +37,31 @@ describe('redisQuorum', () => {
 
   it.each<[description: string, first: RedisTarget, third: RedisTarget]>([
     ['equal `connection` objects', { connection: { host: 'a', port: 1 } }, { connection: { host: 'A', port: 1 } }],
-    ['the default host and port', { connection: {} }, { connection: { host: '127.0.0.1', port: 6379 } }],
-    ['two databases', { connection: { port: 1, db: 1 } }, { connection: { port: 1, db: 2 } }],
+    ['the default port', { connection: { host: 'localhost' } }, { connection: { host: '127.0.0.1', port: 6379 } }],
+    [
+      'two databases',
+      { connection: { host: '127.0.0.1', port: 1, db: 1 } },
+      { connection: { host: '127.0.0.1', port: 1, db: 2 } },
+    ],
     ['a Unix socket', { connection: { path: '/redis.sock' } }, { connection: { path: '/redis.sock' } }],
-    ['a URL and a `connection`', server(1), { connection: { port: 1 } }],
+    ['a URL and a `connection`', server(1), { connection: { host: '127.0.0.1', port: 1 } }],
     ['different URLs', server(1), { url: 'redis://localhost:1/3' }],
     ['two clients', lazyClient(1), lazyClient(1)],
     ['the same Sentinel master', sentinel(1), sentinel(1)],
-  ])('warns about a server that is listed twice, through %s', (_case, first, third) => {
-    const warnings: string[] = [];
-    redisQuorum([first, server(2), third], { onWarning: (message) => warnings.push(message) });
-    expect(warnings).toEqual([expect.stringMatching(/^Nodes 1 and 3 of the Redis quorum are the same server/)]);
-    expect(warnings[0]).not.toContain('canary');
+  ])('refuses a server that is listed twice, through %s', (_case, first, third) => {
+    const createBackend = (): unknown => redisQuorum([first, server(2), third]);
+    expect(createBackend).toThrow('the same server twice, as nodes 1 and 3');
+    expect(createBackend).not.toThrow('canary');
   });
 
   it.each<[description: string, create: (index: number) => RedisTarget]>([
-    ['ports', (port) => ({ connection: { port } })],
+    ['ports', (port) => ({ connection: { host: '127.0.0.1', port } })],
     ['hosts', (index) => ({ connection: { host: `redis-${String(index)}` } })],
     ['Unix sockets', (index) => ({ connection: { path: `/redis-${String(index)}.sock` } })],
+    ['TLS server names', (index) => ({ connection: { host: 'proxy', tls: { servername: `redis-${String(index)}` } } })],
     ['Sentinels', sentinel],
     ['Sentinel masters', (index) => ({ connection: { ...sentinel(1).connection, name: `main-${String(index)}` } })],
-  ])('does not warn about servers with different %s', (_case, create) => {
+  ])('accepts servers with different %s', (_case, create) => {
     const warnings: string[] = [];
     redisQuorum([1, 2, 3].map(create), { onWarning: (message) => warnings.push(message) });
     expect(warnings).toEqual([]);

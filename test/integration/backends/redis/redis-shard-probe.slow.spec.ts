@@ -187,17 +187,15 @@ it('batches locks again after its second script has found no shards', async () =
 });
 
 it.each(['eval', 'del'])('runs again if a client that resends nothing loses the reply to %s', async (command) => {
-  const client = new Redis(proxy.url, { autoResendUnfulfilledCommands: false, enableReadyCheck: false });
-  const locker = new Locker(redis({ client }));
+  const connection = { autoResendUnfulfilledCommands: false, enableReadyCheck: false };
+  const locker = new Locker(redis({ url: proxy.url, connection }));
   const dropped = proxy.dropNextReply((chunk) => chunk.includes(`\r\n${command}\r\n`));
   const failure = await locker.ping().catch((error: unknown) => error);
   await dropped;
   const [secondPing] = await Promise.allSettled([locker.ping()]);
   await locker.close();
-  const listenerCount = client.listenerCount('reconnecting');
-  client.disconnect();
   await server.administer((admin) => admin.flushall());
-  expect([failure, secondPing, listenerCount]).toMatchObject([{ transient: true }, { status: 'fulfilled' }, 0]);
+  expect([failure, secondPing]).toMatchObject([{ transient: true }, { status: 'fulfilled' }]);
 });
 
 it('waits for the first connection of a client that resends nothing, as in a quorum', async () => {
@@ -210,16 +208,6 @@ it('waits for the first connection of a client that resends nothing, as in a quo
   const results = await probing;
   client.disconnect();
   expect(results).toEqual([{ status: 'fulfilled', value: 'conclusive' }]);
-});
-
-it('stays within the listener limit of a client that resends nothing and serves ten backends', async () => {
-  const client = new Redis(proxy.url, { autoResendUnfulfilledCommands: false });
-  await once(client, 'ready');
-  const counts: number[] = [];
-  client.on('newListener', (event: string) => counts.push(client.listenerCount(event) + 1));
-  const findings = await Promise.all(Array.from({ length: 10 }, () => start({ client })));
-  client.disconnect();
-  expect([findings.flat(), Math.max(...counts)]).toEqual([[], 10]);
 });
 
 it.each([

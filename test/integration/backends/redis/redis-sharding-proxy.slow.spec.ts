@@ -7,6 +7,7 @@ import { describeLockBackend } from '../../../../lib/testing/index.js';
 import { listLeftoverKeys } from '../../../support/clients/leftover-keys.js';
 import { latency } from '../../../support/proxy/latency.toxic.js';
 import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
+import { refusalOf } from '../../../support/refusal-of.js';
 import { CONCURRENT_RUNNER, IS_FULL_RUN } from '../../../support/rounds.js';
 import { type RedisServer, startRedis } from '../../../support/servers/redis-server.js';
 import { Twemproxy } from '../../../support/servers/twemproxy.js';
@@ -39,7 +40,7 @@ function manageLockers(): void {
 }
 
 function createLocker(backend: LockBackend): Locker {
-  const locker = new Locker(backend, { strict: true, lease: '1m' });
+  const locker = new Locker(backend, { strict: { allow: ['redis-sharding-proxy'] }, lease: '1m' });
   lockers.push(locker);
   return locker;
 }
@@ -190,6 +191,14 @@ describe('twemproxy', () => {
   }, 120_000);
   afterAll(() => Promise.all([sharded.stop(), unsharded.stop()]));
   manageLockers();
+
+  it('is refused at startup by default', async () => {
+    const locker = new Locker(redis({ url: sharded.url, connection: CONNECTION, onWarning }));
+    lockers.push(locker);
+
+    await expect(locker.ping()).rejects.toMatchObject(refusalOf('redis-sharding-proxy'));
+    await expect(locker.tryAcquire('order')).rejects.toMatchObject(refusalOf('redis-sharding-proxy'));
+  });
 
   it('is detected as the node of a quorum', async () => {
     const others = shards.slice(0, 2).map(({ url }) => ({ url: `${url}/1` }));

@@ -126,8 +126,9 @@ describe('redis: startup checks', () => {
 
   it('explain that a mock cannot run the scripts', async () => {
     // An imitation of ioredis-mock 8, which has neither `status` nor `call`.
-    const client = Object.assign(new EventEmitter(), { options: {}, duplicate: () => client, evalsha: () => null });
-    const backend = redis({ client: client as never });
+    const duplicate = (): object =>
+      Object.assign(new EventEmitter(), { options: {}, duplicate, evalsha: () => null, disconnect: () => undefined });
+    const backend = redis({ client: duplicate() as never });
     const expected = { transient: true, message: expect.stringMatching(/ioredis-mock.*memory\(\)/) };
     await expect(backend.ping()).rejects.toMatchObject(expected);
     await expect(backend.inspect?.('order')).rejects.toMatchObject(expected);

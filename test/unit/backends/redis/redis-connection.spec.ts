@@ -38,6 +38,26 @@ describe('the connections to Sentinels', () => {
   });
 });
 
+describe("the duplicates of the user's client", () => {
+  it('follow the TLS options and Sentinel password that are assigned to it', () => {
+    const client = new ioredis.Redis({ ...SENTINEL, sentinelPassword: 'old', tls: { cert: 'old' } });
+    const options = getOptions({ client });
+    const renewed = { sentinelPassword: 'new', tls: { cert: 'new' } };
+
+    Object.assign(client.options, renewed);
+
+    expect(options).toMatchObject(renewed);
+  });
+
+  it("have the backend's timeouts in a cluster, and the client's way to reach it", () => {
+    const kept = { natMap: { 'a:1': { host: 'b', port: 2 } }, dnsLookup: () => undefined, keyPrefix: 'shop:' };
+    const client = new ioredis.Cluster([{ host: 'a' }], { ...kept, redisOptions: { password: 'a' } });
+
+    expect(getOptions({ client })).toMatchObject({ ...kept, redisOptions: { password: 'a', socketTimeout: 2_000 } });
+    expect(client.options.redisOptions).toEqual({ password: 'a' });
+  });
+});
+
 describe('the TLS server name', () => {
   it.each<[RedisTarget, object | undefined]>([
     [{ url: 'rediss://cache.example.com' }, { servername: 'cache.example.com' }],
@@ -118,7 +138,7 @@ describe.each<[string, (target: RedisTarget, onWarning: (message: string) => voi
     'redisQuorum()',
     (target, onWarning) => redisQuorum([{ url: 'redis://a' }, target, { url: 'redis://b' }], { onWarning }),
   ],
-])('the warnings of %s', (_name, createBackend) => {
+])('the warnings and refusals of %s', (_name, createBackend) => {
   /** Returns the IDs of the warnings, after checking that they have no password, and that `strict` accepts them. */
   function getWarningIds(target: object): string[] {
     const messages: string[] = [];
@@ -129,43 +149,30 @@ describe.each<[string, (target: RedisTarget, onWarning: (message: string) => voi
     return [...getFindings(backend).keys()];
   }
 
-  describe.each<[string, (host: string, port: number, db: number) => unknown]>([
-    ['a URL string', (host, port, db) => `redis://:canary@${host}:${port}/${db}`],
-    ['a string without a scheme', (host, port, db) => `${host}:${port}/${db}`],
-    ['a URL object', (host, port, db) => new URL(`redis://:canary@${host}:${port}/${db}`)],
-    ["BullMQ's { url }", (host, port, db) => ({ host: undefined, url: `redis://:canary@${host}:${port}/${db}` })],
-    ["node-redis's { socket }", (host, port, database) => ({ socket: { host, port }, database, password: 'canary' })],
-    ['an ioredis client', (host, port, db) => new ioredis.Redis({ host, port, db, password: 'canary' })],
-    ['a node-redis client', (host, port, db) => createClient({ url: `redis://:canary@${host}:${port}/${db}` })],
-  ])('%s as `connection`', (_form, createConnection) => {
-    it.each([
-      ['cache', 6379, 0, 'redis-connection-ignored'],
-      ['localhost', 6380, 0, 'redis-connection-ignored'],
-      ['localhost', 6379, 1, 'redis-connection-ignored'],
-      ['localhost', 6379, 0, 'redis-connection-default'],
-      ['127.0.0.1', 6379, 0, 'redis-connection-default'],
-    ])('for %s:%d/%d causes %s, and still selects localhost', (host, port, db, id) => {
-      const target = { connection: createConnection(host, port, db) } as RedisTarget;
-      expect(getWarningIds(target)).toEqual([id]);
-      expect(getOptions(target)).toMatchObject({ host: 'localhost', port: 6379, db: 0 });
-    });
-  });
+  function expectRefusal(target: object, advice: string): void {
+    const create = (): object => createBackend(target as RedisTarget, () => undefined);
+    expect(create).toThrow(expect.objectContaining({ code: 'LOCK_OPTIONS', option: 'connection' }));
+    expect(create).toThrow(advice);
+    expect(create).not.toThrow('canary');
+  }
 
-  it.each<[string, () => unknown]>([
-    ['a Sentinel URL', () => 'redis+sentinel://localhost:6379/shop'],
-    ['an invalid URL', () => 'redis://:canary/@@'],
-    ['a Sentinel client', () => new ioredis.Redis(SENTINEL)],
-    ['an ioredis cluster', () => new ioredis.Cluster([{ host: 'cache' }])],
-    ['a node-redis cluster', () => createCluster({ rootNodes: [{ url: 'redis://cache' }] })],
-    ["node-redis's { rootNodes }", () => ({ rootNodes: [{ url: 'redis://cache' }] })],
-    ['a list of nodes', () => [{ host: 'cache' }]],
-  ])('%s as `connection` is unsafe', (_form, createConnection) => {
-    expect(getWarningIds({ connection: createConnection() })).toEqual(['redis-connection-ignored']);
+  it.each<[string, () => unknown, string]>([
+    ['a URL string', () => 'redis://:canary@cache', 'as `url`'],
+    ['a string without a scheme', () => 'localhost:6379', 'as `url`'],
+    ['a URL object', () => new URL('redis://:canary@cache'), 'as `url`'],
+    ["BullMQ's { url }", () => ({ host: undefined, url: 'redis://:canary@cache' }), '`url` next to'],
+    ["node-redis's { socket }", () => ({ socket: { host: 'cache' }, password: 'canary' }), '`host` and `port`'],
+    ['an ioredis client', () => new ioredis.Redis({ host: 'cache', password: 'canary' }), 'as `client`'],
+    ['a node-redis client', () => createClient({ url: 'redis://:canary@cache' }), 'as `client`'],
+    ['an ioredis cluster', () => new ioredis.Cluster([{ host: 'cache' }]), 'as `client`'],
+    ['a node-redis cluster', () => createCluster({ rootNodes: [{ url: 'redis://cache' }] }), 'as `client`'],
+    ["node-redis's { rootNodes }", () => ({ rootNodes: [{ url: 'redis://cache' }] }), 'redis+cluster://'],
+    ['a list of nodes', () => [{ host: 'cache' }], 'redis+cluster://'],
+  ])('%s as `connection` is refused', (_form, createConnection, advice) => {
+    expectRefusal({ connection: createConnection() }, advice);
   });
 
   it.each([
-    { connection: {} },
-    { connection: { port: 7000 } },
     { connection: { host: 'cache', url: 'redis://other' } },
     { connection: { path: '/redis.sock', socket: { host: 'other' } } },
     { connection: { ...SENTINEL, url: 'redis://other' } },
@@ -184,20 +191,24 @@ describe.each<[string, (target: RedisTarget, onWarning: (message: string) => voi
 
   const withSentinel = (node: object): object => ({ ...SENTINEL, sentinels: [...SENTINEL.sentinels, node] });
 
-  it.each<[object, string]>([
-    [{ connection: { host: undefined, password: 'canary' } }, 'connection.host'],
-    [{ connection: { host: null } }, 'connection.host'],
-    [{ connection: { host: '', port: 7000 } }, 'connection.host'],
-    [{ connection: { path: undefined } }, 'connection.path'],
-    [{ connection: { url: undefined } }, 'connection.url'],
-    [{ connection: { sentinels: undefined, name: 'shop' } }, 'connection.sentinels'],
-    [{ connection: withSentinel({ host: undefined }) }, 'connection.sentinels[1].host'],
-    [{ connection: withSentinel({ host: '' }) }, 'connection.sentinels[1].host'],
-    [{ url: undefined, connection: { tls: {} } }, 'url'],
-    [{ connection: null }, 'connection'],
-    [{ connection: '' }, 'connection'],
-  ])('%p names the empty `%s`', (target, option) => {
-    expectWarning(target, 'redis-connection-default', `\`${option}\` has no value`);
+  it.each<object>([
+    { connection: {} },
+    { connection: { port: 7000 } },
+    { connection: { host: undefined, password: 'canary' } },
+    { connection: { host: null } },
+    { connection: { host: '', port: 7000 } },
+    { connection: { path: undefined } },
+    { connection: { url: undefined } },
+    { connection: { sentinels: undefined, name: 'shop' } },
+    { connection: { sentinels: [], name: 'shop' } },
+    { connection: withSentinel({ host: undefined }) },
+    { connection: withSentinel({ host: '' }) },
+    { connection: withSentinel({ port: 26380 }) },
+    { url: undefined, connection: { tls: {} } },
+    { connection: null },
+    { connection: '' },
+  ])('%p is refused, because it has no address', (target) => {
+    expectRefusal(target, 'environment variable');
   });
 
   it.each<[object, string, string]>([
@@ -248,16 +259,16 @@ describe.each<[string, (target: RedisTarget, onWarning: (message: string) => voi
     { connection: { host: undefined, port: NaN, path: '/redis.sock' } },
     { connection: { host: undefined, port: NaN, Connector: ioredis.SentinelConnector } },
     { connection: { ...SENTINEL, host: undefined, port: NaN, tls: 'false' } },
-    { connection: withSentinel({ port: 26380 }) },
     { connection: withSentinel({ host: 'b', port: NaN }) },
   ])('%p works, and causes none', (target) => {
     expect(getWarningIds(target)).toEqual([]);
   });
 
-  it('a `client` causes one only if it uses Sentinel, and stays unchanged', () => {
+  it('a `client` causes none, and stays unchanged', () => {
     const client = new ioredis.Redis({ ...SENTINEL, failoverDetector: true });
     const options = { ...client.options };
-    expect(getWarningIds({ client })).toEqual(['redis-sentinel-client']);
+    expect(getWarningIds({ client })).toEqual([]);
+    expect(getOptions({ client })).toMatchObject({ ...SENTINEL, failoverDetector: false, socketTimeout: 2_000 });
     expect(client.options).toEqual(options);
     expect(getWarningIds({ client: new ioredis.Redis({ host: 'cache' }) })).toEqual([]);
   });

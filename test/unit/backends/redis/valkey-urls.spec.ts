@@ -39,9 +39,7 @@ it.each(['valkey', 'valkeys'])('knows the database of a %s:// URL, also in a quo
 it('does not give a server two votes in a quorum', () => {
   const toTargets = (...urls: string[]) => urls.map((url) => ({ url }));
   expect(() => redisQuorum(toTargets('redis://a', 'valkey://a', 'redis://b'))).toThrow('the same server twice');
-  const warnings: string[] = [];
-  redisQuorum(toTargets('valkey://a/1', 'redis://b', 'valkeys://a:6379'), { onWarning: (text) => warnings.push(text) });
-  expect(warnings).toEqual([expect.stringMatching(/^Nodes 1 and 3 of the Redis quorum are the same server/)]);
+  expect(() => redisQuorum(toTargets('valkey://a/1', 'redis://b', 'valkeys://a:6379'))).toThrow('as nodes 1 and 3');
 });
 
 it('reads the getters of a configuration class', () => {
