@@ -1,9 +1,9 @@
 import type { AcquireRequest, Busy, Hold } from '../../core/contract/backend.js';
-import { deadlineOf } from '../../core/contract/deadline.js';
 import { systemClock } from '../../core/time/clock.js';
 import type { KeyNames } from './protocol/key-names.js';
-import type { AcquireReply, AcquireArgs, LockOperations, BusyReply } from './protocol/lock.operations.js';
+import type { AcquireReply, AcquireArgs, BusyReply } from './protocol/lock.operations.js';
 import { MAX_WAITER_TTL_MS } from './lua/lock.script.js';
+import type { GuardedGrants } from './recovery/guarded-grants.js';
 import { RedisHold } from './redis.hold.js';
 import type { WakeChannel } from './wake-channel.js';
 
@@ -42,7 +42,7 @@ export class RedisWaiter {
     private readonly names: KeyNames,
     private readonly request: AcquireRequest,
     private readonly args: AcquireArgs,
-    private readonly operations: LockOperations,
+    private readonly grants: GuardedGrants,
     /** Without a channel, the waiter only polls. */
     private readonly channel: WakeChannel | undefined,
     private readonly onSettled: () => void,
@@ -68,7 +68,7 @@ export class RedisWaiter {
     this.#isPolling = true;
     this.#needsAnotherPoll = false;
     this.channel?.verify(systemClock.mono());
-    this.operations.acquireWithCallbacks(
+    this.grants.acquireWithCallbacks(
       this.names,
       this.args,
       this.#ttlMs,
@@ -106,10 +106,8 @@ export class RedisWaiter {
     if (this.#isLeaving) {
       this.#leave();
     } else if (reply.granted) {
-      const { value, permits, sentAt } = reply;
-      const deadline = deadlineOf(sentAt, this.request.leaseMs);
       this.#finish();
-      this.#resolve(new RedisHold(this.names, this.operations, { value, deadline, permits }));
+      this.#resolve(new RedisHold(this.names, reply, this.request.leaseMs, this.grants));
     } else {
       if (!this.#isQueued) this.#onQueued();
       this.schedulePoll(this.#needsAnotherPoll ? 0 : this.#getPollDelayMs(reply));
@@ -142,7 +140,7 @@ export class RedisWaiter {
     this.#isLeaving = true;
     if (this.#isSettled || this.#isPolling) return;
     this.#finish();
-    this.#resolve(this.operations.leave(this.names, this.args.owner).then(() => ({ busy: true })));
+    this.#resolve(this.grants.operations.leave(this.names, this.args.owner).then(() => ({ busy: true })));
   }
 
   #finish(): void {

@@ -76,7 +76,7 @@ export class BackendClient {
     const findings = getFindings(backend);
 
     this.#checkFindings = () => {
-      if (findings.size > 0) strict?.checkFindings(backend);
+      if (findings.size > 0) strict?.checkRequest(backend);
     };
   }
 
@@ -217,12 +217,14 @@ export class BackendClient {
   }
 
   async ping(namespace: string): Promise<void> {
-    await this.#call('ping', undefined, () => this.backend.ping(namespace), this.#checkFindings);
+    // The startup ignores an outage, so a late finding must not look like one here.
+    const checkFindings = (): void => this.strict?.checkFindings(this.backend);
+    await this.#call('ping', undefined, () => this.backend.ping(namespace), checkFindings);
     const pending = this.strict && getFindings(this.backend).pending;
     if (!pending) return;
 
     await (this.#remainingChecks ??= withTimeout(pending, this.timeoutMs));
-    this.#checkFindings();
+    checkFindings();
   }
 
   /** Whether the server is known to refuse writes. */

@@ -178,12 +178,14 @@ export interface StoredHold {
   readonly remainingMs?: number | undefined;
 }
 
-/** Receives the state changes of a hold that lasts as long as a backend session. */
+/** Receives the state changes of a hold that the backend notices by itself, such as the end of its session. */
 export interface HoldWatcher {
   /** The hold is lost: its session ended (`'session'`), or its entry in the backend was deleted (`'taken'`). */
   ended(reason: 'session' | 'taken'): void;
-  /** The session's connection was interrupted. The hold is suspect until a `ping` succeeds. */
+  /** The connection was interrupted. The hold is suspect until `renew` succeeds, or without that method a `ping`. */
   suspected(why: unknown): void;
+  /** Whether the hold is still valid and being renewed. Only then may a backend write it again after a loss of data. */
+  isActive?(): boolean;
 }
 
 /** The backend's grant of a key to one process. One hold can serve several local callers in turn. */
@@ -210,10 +212,7 @@ export interface Hold {
   readonly permits?: number | undefined;
   /** For backends with sessions: whether the hold has ended with its session, before or during its release. */
   readonly isLost?: boolean;
-  /**
-   * For backends with sessions: reports each state change to `watcher` as soon as it happens, until the hold is
-   * released.
-   */
+  /** Reports each state change to `watcher` as soon as it happens, until the hold is released. Sessions need it. */
   watch?(watcher: HoldWatcher): void;
   /**
    * Renews the lease. Only needed if the backend's holds expire.

@@ -1,3 +1,4 @@
+import { getPauseMs } from '../backend/grant-pause.js';
 import { KeyQueueRequest } from '../backend/key-queue-request.js';
 import { type Busy, type Hold, isBusy } from '../contract/backend.js';
 import { LockBackendError } from '../contract/errors.js';
@@ -15,6 +16,8 @@ import { type AttemptStart, RetryPolicy } from './retry-policy.js';
 
 /** The delay before a retry after a transient backend error. */
 const RETRY_DELAY_MS = 50;
+/** The longest delay during a pause of the backend. A new waiter with `wait: 0` gets its answer from the next attempt. */
+const PAUSE_RETRY_DELAY_MS = 250;
 
 /** Receives the events of an AcquireLoop. The loop ends with exactly one call to `onLoopEnded` or `onLoopFailed`. */
 export interface AcquireLoopListener {
@@ -280,7 +283,8 @@ export class AcquireLoop<Granted> {
     this.waiters.rejectExpired(triedAt, error);
 
     const { head } = this.waiters;
-    if (head) this.#attemptAfter(jittered(RETRY_DELAY_MS), head);
+    const delayMs = Math.min(getPauseMs(error) ?? jittered(RETRY_DELAY_MS), PAUSE_RETRY_DELAY_MS);
+    if (head) this.#attemptAfter(delayMs, head);
     else this.#endWithoutWaiters();
   }
 

@@ -1,3 +1,4 @@
+import { getPauseMs } from '../backend/grant-pause.js';
 import { MAX_REPEATS } from '../backend/request-clock.js';
 import { LockBackendError } from '../contract/errors.js';
 import { TIMEOUT_SHARES } from '../contract/timeout-shares.js';
@@ -15,7 +16,8 @@ export interface AttemptStart extends ClockReading {
 
 /**
  * Decides whether an acquire loop repeats a failed attempt. Transient errors are retried for `operationTimeout`. Time in
- * which this process is blocked does not count, and neither does an attempt that fails after such a block.
+ * which this process is blocked does not count, and neither does an attempt that fails after such a block. A pause
+ * of the backend is retried for as long as callers wait.
  */
 export class RetryPolicy<Granted> {
   /** When the retry period began, in monotonic time minus the blocked time. */
@@ -42,6 +44,12 @@ export class RetryPolicy<Granted> {
     const { head, requests } = this.waiters;
     const blockedMs = client.requestClock.getBlockedMs(now);
     const failedAt = now - blockedMs;
+
+    if (getPauseMs(error) !== undefined) {
+      this.#failingSince = failedAt;
+      requests.recordFailure(error);
+      return 'later';
+    }
 
     // A request that only waited for a connection of this process is repeated for as long as callers wait.
     // A caller with `wait: 0` needs an answer instead.

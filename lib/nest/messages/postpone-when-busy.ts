@@ -1,6 +1,7 @@
 import { Logger } from '@nestjs/common';
+import { getPauseMs } from '../../core/backend/grant-pause.js';
 import { type Duration, parseDuration } from '../../core/contract/duration.js';
-import { LockUsageError } from '../../core/contract/errors.js';
+import { type LockBackendError, LockUsageError } from '../../core/contract/errors.js';
 import type { Taken } from '../../core/contract/options.js';
 
 /** The part of a BullMQ job that {@link postponeWhenBusy} uses. */
@@ -15,6 +16,7 @@ export interface PostponableJob {
  * Options for `@Locked` on the `process()` method of a BullMQ processor. If the key is busy, the job moves to the
  * delayed set. It uses none of its attempts, and does not occupy a worker slot while it waits. Do not set
  * `maxStartedAttempts` on the worker: each postponement counts towards it, so a job could fail without ever running.
+ * A job is also postponed during the pause that follows a restart of Redis. In an outage, it fails.
  *
  * ```ts
  * @Locked('order:<job.data.orderId>', postponeWhenBusy())
@@ -28,15 +30,15 @@ export interface PostponableJob {
 export function postponeWhenBusy(delay: Duration = '1s'): {
   readonly wait: 0;
   readonly onBusy: (busy: Taken, job: PostponableJob) => Promise<never>;
+  readonly onUnavailable: (error: LockBackendError, job: PostponableJob) => Promise<never>;
 } {
   const delayMs = parseDuration('delay', delay, { min: 1 });
   let hasWarned = false;
-  return {
-    wait: 0,
-    async onBusy(busy, job) {
+
+  const postpone = async (cause: Error, job: PostponableJob): Promise<never> => {
       if (typeof (job as Partial<PostponableJob> | undefined)?.moveToDelayed !== 'function') {
         const message = 'postponeWhenBusy() needs a BullMQ job as the first argument of the locked method.';
-        throw new LockUsageError(message, { cause: busy });
+        throw new LockUsageError(message, { cause });
       }
 
       // The `queue` of a running job is its worker.
@@ -52,6 +54,11 @@ export function postponeWhenBusy(delay: Duration = '1s'): {
       await job.moveToDelayed(Date.now() + Math.round(delayMs * (0.5 + Math.random())), job.token);
       // BullMQ recognises its DelayedError by name, so this package does not have to load BullMQ.
       throw Object.assign(new Error('The job was postponed, because its lock is busy.'), { name: 'DelayedError' });
-    },
+  };
+
+  return {
+    wait: 0,
+    onBusy: postpone,
+    onUnavailable: (error, job) => (getPauseMs(error) === undefined ? Promise.reject(error) : postpone(error, job)),
   };
 }

@@ -19,7 +19,8 @@ import type { FairnessDelay } from './fairness-delay.js';
  *
  * If either round fails, or less than half of the lease is left afterwards, the lock is released on all servers.
  *
- * Any two majorities have a server in common. As long as the servers keep their data, this gives two invariants:
+ * Any two majorities have a server in common. As long as the servers keep their data, or a holder restores it during the
+ * pause after a restart, this gives two invariants:
  * - There is at most one holder, because the common server grants the key to one owner at a time.
  * - Tokens increase even if the servers' clocks differ, because the common server issues the next holder a token above
  *   its floor, and round 2 picks the highest token.

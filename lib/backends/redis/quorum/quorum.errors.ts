@@ -1,4 +1,5 @@
 import { types } from 'node:util';
+import { getPauseMs, markAsPause } from '../../../core/backend/grant-pause.js';
 import { isLockError, LockBackendError } from '../../../core/contract/errors.js';
 
 const { isNativeError } = types;
@@ -20,7 +21,7 @@ export class NodeFailure extends Error {
 
 /**
  * Creates the error for an operation that did not reach a majority. The error is transient if the servers without a
- * permanent failure can still form a majority.
+ * permanent failure can still form a majority. It counts as a pause if a majority can form when the pauses have ended.
  *
  * @param operation a verb phrase for the message, such as "renew the lock"
  */
@@ -34,8 +35,12 @@ export function createNoQuorumError(
     `${String(failures.length)} of ${String(total)} Redis servers failed to ${operation}, ` +
     `but the quorum needs ${String(needed)} to succeed. Check the servers listed in the cause of this error.`;
   const permanentFailures = failures.filter((failure) => !(failure instanceof NodeFailure && failure.isTransient));
-  return new LockBackendError(message, {
+  const error = new LockBackendError(message, {
     ...{ key, backend: 'redis-quorum', outcome: 'unknown', transient: permanentFailures.length <= total - needed },
     cause: new AggregateError(failures, failures.map(String).join('\n')),
   });
+
+  const pauses = failures.flatMap((failure) => (failure instanceof NodeFailure ? (getPauseMs(failure.cause) ?? []) : []));
+  const isPause = pauses.length > 0 && failures.length - pauses.length <= total - needed;
+  return isPause ? markAsPause(error, Math.min(...pauses)) : error;
 }

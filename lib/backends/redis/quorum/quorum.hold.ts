@@ -1,4 +1,4 @@
-import type { Hold, ReleaseRequest } from '../../../core/contract/backend.js';
+import type { Hold, HoldWatcher, ReleaseRequest } from '../../../core/contract/backend.js';
 import { deadlineOf } from '../../../core/contract/deadline.js';
 import { systemClock } from '../../../core/time/clock.js';
 import type { TokenBlock } from '../protocol/lock-value.js';
@@ -6,7 +6,7 @@ import type { NodeGrant } from './node-grant.js';
 import type { Quorum } from './quorum.js';
 import type { FairnessDelay } from './fairness-delay.js';
 
-/** A hold on a majority of the servers. Each successful renewal also restores the lock on servers that lack it. */
+/** A hold on a majority of the servers. Each successful renewal also acquires the lock on servers that lack it. */
 export class QuorumHold implements Hold {
   readonly first: bigint;
   readonly count: number;
@@ -23,6 +23,10 @@ export class QuorumHold implements Hold {
     this.first = first;
     this.count = count;
     this.deadline = deadline;
+  }
+
+  watch(watcher: HoldWatcher): void {
+    for (const nodeGrant of this.nodeGrants) nodeGrant.watch(watcher);
   }
 
   async renew(leaseMs: number): Promise<number | false> {

@@ -1,0 +1,56 @@
+import { type Findings, getFindings } from '../../../core/diagnostics/strict-mode.js';
+import type { WarningId } from '../../../core/warnings/warning-catalogue.js';
+
+/**
+ * The problems of one server that were found after the startup. `strict` refuses requests while such a finding lasts. A quorum
+ * survives the loss of one server's locks, so there the same problem must be found on a second server.
+ */
+export class LateFindings {
+  readonly #findings: Findings;
+  readonly #serversById: Map<WarningId, Set<object>>;
+  readonly #toleratedServers: number;
+
+  /**
+   * @param subject has the findings of the backend
+   * @param nodeName set for a server of a quorum
+   */
+  constructor(
+    subject: object,
+    private readonly nodeName?: string,
+  ) {
+    this.#findings = getFindings(subject);
+    this.#serversById = this.#findings.late ??= new Map<WarningId, Set<object>>();
+    this.#toleratedServers = nodeName === undefined ? 0 : 1;
+  }
+
+  has(id: WarningId): boolean {
+    return this.#serversById.get(id)?.has(this) === true;
+  }
+
+  /** Does nothing if the startup has found the same problem. */
+  add(id: WarningId, message: string): void {
+    if (this.#findings.has(id) && !this.#serversById.has(id)) return;
+
+    const servers = this.#serversById.get(id) ?? new Set();
+    this.#serversById.set(id, servers.add(this));
+    if (servers.size <= this.#toleratedServers) return;
+    this.#findings.set(id, this.nodeName === undefined ? message : `${this.nodeName}: ${message}`);
+  }
+
+  delete(id: WarningId): void {
+    const servers = this.#serversById.get(id);
+    if (!servers?.delete(this)) return;
+
+    if (servers.size <= this.#toleratedServers) this.#findings.delete(id);
+    if (servers.size === 0) this.#serversById.delete(id);
+  }
+
+  clear(): void {
+    for (const id of [...this.#serversById.keys()]) this.delete(id);
+  }
+
+  /** Call this when the startup finds the problem too. Its finding is final. */
+  leaveToStartup(id: WarningId): void {
+    this.#serversById.delete(id);
+  }
+}

@@ -1,0 +1,94 @@
+/* Reads and interprets the reply to INFO. */
+
+import { isOutage } from '../../../core/contract/errors.js';
+import { isCommandDenied } from '../client/error.kinds.js';
+import type { RedisClient } from '../client/redis.client.js';
+import { toBackendError } from '../client/redis.errors.js';
+
+const INFO_SOURCE = "return redis.call('info')";
+
+/** A reason why the server may delete a lock that is held. */
+export interface EvictionRisk {
+  readonly id: 'redis-eviction' | 'redis-info-denied';
+  readonly message: string;
+}
+
+/** The reply of one server. It has no fields if the server has refused the command. */
+export class ServerInfo {
+  constructor(
+    private readonly text: string,
+    /** Whether the user's ACL forbids INFO. */
+    private readonly isDenied = false,
+  ) {}
+
+  /** Returns an empty string if the server does not report the field. */
+  get(name: string): string {
+    return new RegExp(`^${name}:(.*?)\r?$`, 'm').exec(this.text)?.[1] ?? '';
+  }
+
+  /** Identifies the server's process. */
+  get runId(): string {
+    return this.get('run_id');
+  }
+
+  get isReadOnlyReplica(): boolean {
+    return this.get('slave_read_only') === '1';
+  }
+
+  get hasReplicas(): boolean {
+    return Number(this.get('connected_slaves')) > 0;
+  }
+
+  /** Whether the server has an append-only file or is a promoted replica, and so has nearly all earlier writes. */
+  get inheritsWrites(): boolean {
+    // Since Redis 7, a master that has loaded a snapshot can have a former replication ID too, but it has replicated nothing.
+    const isPromoted = /[^0]/.test(this.get('master_replid2')) && this.get('total_net_repl_input_bytes') !== '0';
+    return isPromoted || this.get('aof_enabled') === '1';
+  }
+
+  get evictionRisk(): EvictionRisk | undefined {
+    if (this.isDenied) {
+      const message =
+        'The Redis user is not allowed to run INFO, so the backend cannot tell whether Redis evicts locks, and does not ' +
+        'notice a restart. Either can give a key two holders. Add +info to the ACL of the user.';
+      return { id: 'redis-info-denied', message };
+    }
+
+    const policy = this.get('maxmemory_policy');
+    // Without a memory limit, Redis evicts nothing under any policy.
+    if (policy === '' || policy === 'noeviction' || this.get('maxmemory') === '0') return undefined;
+
+    const message =
+      `Redis may evict locks, because its maxmemory-policy is ${policy}. ` +
+      'Set the policy to noeviction, or use another server for locks. To move the locks, stop the old processes first.';
+    return { id: 'redis-eviction', message };
+  }
+}
+
+/** @throws the driver's error, unless the user's ACL forbids the command */
+export async function readInfo(server: RedisClient): Promise<ServerInfo> {
+  try {
+    return new ServerInfo(String(await server.call('info')));
+  } catch (error) {
+    if (isCommandDenied(error)) return new ServerInfo('', true);
+    throw error;
+  }
+}
+
+/**
+ * Like {@link readInfo}, for a running application. A server that has not passed the driver's ready check may be a twemproxy,
+ * which closes the connection on a plain INFO, and on each copy that the driver resends.
+ *
+ * @param routingKey returns a key that the user may access. A proxy needs one to route a script
+ * @throws the driver's error in an outage
+ */
+export async function readInfoSafely(server: RedisClient, routingKey?: () => string): Promise<ServerInfo> {
+  try {
+    if (server.options.enableReadyCheck || !routingKey) return await readInfo(server);
+    return new ServerInfo(String(await server.eval(INFO_SOURCE, 1, routingKey())));
+  } catch (error) {
+    if (isOutage(toBackendError(error))) throw error;
+    // A compatible server may forbid INFO in scripts.
+    return new ServerInfo('', isCommandDenied(error));
+  }
+}

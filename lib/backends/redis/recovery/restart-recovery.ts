@@ -1,0 +1,211 @@
+/*
+ * A server that has restarted or taken over may lack locks that are still held. A process that finds such a server does two
+ * things: it uses no new grant for the length of a pause, and its holders write their locks again.
+ *
+ * Invariant: a restore succeeds only if nobody else can have held the key since the holder's last contact with a server that
+ * had its lock. Otherwise the lease is lost, and the holder is told. The evidence is:
+ *
+ * - For the current server, the key's token floor, which every grant raises (see `lua/restore.script.ts`).
+ * - For a server that came and went unseen, the time. That server started after the last contact, and each process paused when
+ *   it found it. So the restore must be answered before the last contact is as old as the pause. That is also why the pause
+ *   does not depend on the lease of a request.
+ *
+ * Only a lease that is still valid is restored, and only after its server was replaced. A lock that was released or revoked, or
+ * that has disappeared from the same server, stays gone.
+ *
+ * A process that has known no earlier server does not pause, nor does version 1.10.0. The floor reveals their grants, unless
+ * another restart loses it before the holder has reconnected. Other lock libraries leave no floor.
+ */
+
+import { runInRootContext } from '../../../core/async-context/root-context.js';
+import type { OnWarning } from '../../../core/backend/backend-warnings.js';
+import { markAsPause } from '../../../core/backend/grant-pause.js';
+import { LockBackendError } from '../../../core/contract/errors.js';
+import { TIMEOUT_SHARES } from '../../../core/contract/timeout-shares.js';
+import { systemClock } from '../../../core/time/clock.js';
+import { withTimeout } from '../../../core/time/watchdog.js';
+import { YoungMap } from '../../../core/util/young-map.js';
+import { toBackendError } from '../client/redis.errors.js';
+import type { RedisConnections } from '../connections/redis.connections.js';
+import type { ServerInfo } from '../protocol/server-info.js';
+import { readClocks, ServerPeriod } from './server-period.js';
+import { type Replacement, ServerWatcher } from './server-watcher.js';
+
+/** The default lease. Shorter leases end within it, and the holders of longer ones have this long to restore them. */
+export const LONG_PAUSE_MS = 10_000;
+/** For a server that has nearly all locks. Holders try to reconnect every 400 ms. */
+const SHORT_PAUSE_MS = 1_000;
+
+/** How often the held locks are visited. A holder's own retries can be further apart than the pause. */
+const VISIT_INTERVAL_MS = 500;
+/** Keeps the last contact of a long lease young enough for a restore. */
+const PING_AFTER_MS = 2_000;
+
+/** A held lock, as the recovery sees it. */
+export interface TrackedLock {
+  /** `false` once the lease has ended or was revoked. */
+  readonly isActive: boolean;
+  /** Whether the lease outlasts the pause, and the last contact is older than `ms`. */
+  needsPing(ms: number): boolean;
+  /** Makes the holder renew the lock, unless the current server has confirmed it. */
+  renewIfUnconfirmed(): void;
+}
+
+export interface RecoveryOptions {
+  readonly connections: RedisConnections;
+  /** Returns a key that the Redis user may access. */
+  readonly routingKey: () => string;
+  /** A connection has reached a master. No grant on that connection is used before this call. */
+  readonly onMaster: (info: ServerInfo) => void;
+  readonly onWarning: OnWarning;
+}
+
+/** Pauses the grants and drives the restores of one server, Sentinel or cluster. */
+export class RestartRecovery {
+  readonly servers: ServerWatcher;
+  readonly #options: RecoveryOptions;
+  readonly #locks = new YoungMap<TrackedLock, TrackedLock>();
+  #period = new ServerPeriod();
+  #replacedAt = -Infinity;
+  #pausedUntil: number | undefined;
+  #visitTimer: NodeJS.Timeout | undefined;
+  #isPinging = false;
+  #isClosed = false;
+
+  constructor(options: RecoveryOptions) {
+    this.#options = options;
+    const onReplaced = (replacement: Replacement): void => this.#onReplaced(replacement);
+    this.servers = new ServerWatcher({ onMaster: options.onMaster, onReplaced }, options.routingKey);
+  }
+
+  get period(): ServerPeriod {
+    return this.#period;
+  }
+
+  /** If `false`, await {@link admitRequest} first. A grant that is not used would still prevent a restore. */
+  get allowsRequest(): boolean {
+    return this.#pausedUntil === undefined && !this.servers.mayReachSuccessor;
+  }
+
+  /** If `false`, await {@link identify} and ask {@link findPause}. The driver resends requests to a new server. */
+  get allowsGrant(): boolean {
+    return this.#pausedUntil === undefined && this.servers.isIdentified;
+  }
+
+  /** @throws LockBackendError during the pause, or if Redis is unavailable */
+  async admitRequest(key: string): Promise<void> {
+    if (this.servers.mayReachSuccessor) await this.#limit(key, this.#connectAndIdentify());
+
+    const pause = this.findPause(key);
+    if (pause) throw pause;
+  }
+
+  /**
+   * Finds out which servers have sent the replies so far.
+   *
+   * @throws LockBackendError
+   */
+  async identify(key: string): Promise<void> {
+    if (!this.servers.isIdentified) await this.#limit(key, this.servers.identify());
+  }
+
+  /** Returns the error for a request during the pause. */
+  findPause(key: string): LockBackendError | undefined {
+    const remainingMs = Math.ceil((this.#pausedUntil ?? -Infinity) - systemClock.mono());
+
+    if (remainingMs <= 0) {
+      this.#pausedUntil = undefined;
+      return undefined;
+    }
+
+    const message =
+      'Redis has restarted or failed over, and may have lost locks that are still held. ' +
+      `This process requests no new lock for another ${String(remainingMs)} ms, so that their holders can restore them.`;
+    const error = new LockBackendError(message, { key, backend: 'redis', outcome: 'not-applied', transient: true });
+    return markAsPause(error, remainingMs);
+  }
+
+  track(lock: TrackedLock): void {
+    if (this.#isClosed) return;
+    this.#locks.set(lock, lock);
+    this.#visitTimer ??= runInRootContext(() => setInterval(() => this.#visitLocks(), VISIT_INTERVAL_MS).unref());
+  }
+
+  untrack(lock: TrackedLock): void {
+    this.#locks.delete(lock);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    clearInterval(this.#visitTimer);
+    this.servers.close();
+  }
+
+  async #connectAndIdentify(): Promise<void> {
+    // A request would reopen the connections.
+    if (!this.#isClosed) await this.#options.connections.clientFor('grants').ready();
+    await this.servers.identify();
+    if (this.#isClosed) throw new Error('Connection is closed.');
+  }
+
+  /** Applies the timeout and the errors of a script to a step that precedes or follows it. */
+  async #limit(key: string, step: Promise<void>): Promise<void> {
+    const { connections } = this.#options;
+    const timeoutMs = Math.round(TIMEOUT_SHARES.redisReply * connections.timeoutMs);
+    const onTimeout = (): Promise<never> => Promise.reject(new Error(`No reply within ${String(timeoutMs)} ms`));
+
+    try {
+      await withTimeout(step, timeoutMs, { onTimeout });
+    } catch (error) {
+      // The script before this step may have been applied.
+      throw toBackendError(error, key, connections.connectionError, true);
+    }
+  }
+
+  #onReplaced(replacement: Replacement): void {
+    const pauseMs = getPauseLengthMs(replacement);
+    // A replica may have taken over unseen, and the pause for it was short.
+    const restoreWithinMs = replacement.previous.hasReplicas ? Math.min(pauseMs, SHORT_PAUSE_MS) : pauseMs;
+
+    this.#replacedAt = systemClock.mono();
+    this.#period = this.#period.end(restoreWithinMs);
+    if (pauseMs > 0) this.#pausedUntil = Math.max(this.#pausedUntil ?? 0, this.#replacedAt + pauseMs);
+    this.#visitLocks();
+  }
+
+  #visitLocks(): void {
+    const isRecovering = systemClock.mono() - this.#replacedAt < LONG_PAUSE_MS;
+    let needsPing = false;
+
+    for (const lock of this.#locks.values()) {
+      if (!lock.isActive) {
+        this.untrack(lock);
+        continue;
+      }
+
+      if (isRecovering) lock.renewIfUnconfirmed();
+      needsPing ||= lock.needsPing(PING_AFTER_MS);
+    }
+
+    if (needsPing && !this.#isPinging) void this.#ping();
+
+    if (this.#locks.size === 0) {
+      clearInterval(this.#visitTimer);
+      this.#visitTimer = undefined;
+    }
+  }
+
+  async #ping(): Promise<void> {
+    const period = this.#period;
+    const sentAt = readClocks();
+
+    this.#isPinging = true;
+    if (await this.servers.pingMasters()) period.lastPing = sentAt;
+    this.#isPinging = false;
+  }
+}
+
+function getPauseLengthMs({ next, isPlanned }: Replacement): number {
+  if (!next.inheritsWrites) return LONG_PAUSE_MS;
+  return isPlanned ? 0 : SHORT_PAUSE_MS;
+}

@@ -1,0 +1,29 @@
+import { systemClock } from '../../../core/time/clock.js';
+import type { ClockReading } from '../../../core/lease/hold-monitor.js';
+
+/** The time between two replacements of a master, as this process has seen it. */
+export class ServerPeriod {
+  /** When the last ping that the servers of this period have answered was sent. */
+  lastPing: ClockReading | undefined;
+  #end: { readonly next: ServerPeriod; readonly restoreWithinMs: number } | undefined;
+
+  /** How old the last contact may be if a lock of this period is to be restored. Each later replacement can lower it. */
+  get restoreWithinMs(): number {
+    return this.#end ? Math.min(this.#end.restoreWithinMs, this.#end.next.restoreWithinMs) : Infinity;
+  }
+
+  /** @returns the next period */
+  end(restoreWithinMs: number): ServerPeriod {
+    this.#end = { next: new ServerPeriod(), restoreWithinMs };
+    return this.#end.next;
+  }
+}
+
+export function readClocks(): ClockReading {
+  return { mono: systemClock.mono(), wall: systemClock.wall() };
+}
+
+/** Also reads the wall clock, because the monotonic clock can stop while the machine sleeps. */
+export function getAgeMs({ mono, wall }: ClockReading): number {
+  return Math.max(systemClock.mono() - mono, systemClock.wall() - wall);
+}

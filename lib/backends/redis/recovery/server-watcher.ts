@@ -1,0 +1,212 @@
+import type { Cluster, Redis } from 'ioredis';
+import type { RedisClient } from '../client/redis.client.js';
+import { readInfoSafely, type ServerInfo } from '../protocol/server-info.js';
+import { wasMovedByFailover } from '../sentinel/failover.gate.js';
+
+/** How often a cluster is asked for its masters while one of them is missing. */
+const CLUSTER_SEARCH_MS = 400;
+
+/** One master has taken the place of another. */
+export interface Replacement {
+  readonly previous: ServerInfo;
+  readonly next: ServerInfo;
+  /** Whether this process has left a running master, because a Sentinel has announced the next one. */
+  readonly isPlanned: boolean;
+}
+
+export interface ServerListener {
+  /** A connection has reached a master, which may be the same as before. */
+  onMaster(info: ServerInfo): void;
+  onReplaced(replacement: Replacement): void;
+}
+
+interface Connection {
+  readonly client: RedisClient;
+  /** `undefined` from the loss of the socket until the server of the next one has answered INFO. */
+  server?: ServerInfo | undefined;
+  /** Whether the cluster client listed the node as a replica when it answered. */
+  wasListedAsReplica?: boolean;
+  identifying?: Promise<void> | undefined;
+}
+
+/**
+ * Notices when a master is replaced. It sends INFO whenever a connection opens, and compares the `run_id`.
+ *
+ * Outside a cluster, every new `run_id` is a replacement. In a cluster, it is one only if a known master has gone, because a
+ * new shard has a new `run_id` too. The driver connects to a node only when a command needs it, so this class does that itself.
+ */
+export class ServerWatcher {
+  readonly #connections = new Map<RedisClient, Connection>();
+  /** By `run_id`. */
+  readonly #masters = new Map<string, ServerInfo>();
+  #cluster: Cluster | undefined;
+  #searchTimer: NodeJS.Timeout | undefined;
+  #isClosed = false;
+
+  /** @param routingKey returns a key that the Redis user may access */
+  constructor(
+    private readonly listener: ServerListener,
+    private readonly routingKey: () => string,
+  ) {}
+
+  /** Whether a request that is sent now might reach an unknown successor of a known master. */
+  get mayReachSuccessor(): boolean {
+    if (this.#masters.size === 0) return false;
+    for (const { server } of this.#connections.values()) if (!server) return true;
+    return false;
+  }
+
+  /** Whether a reply that arrives now comes from a known server. If not, {@link identify} makes it known. */
+  get isIdentified(): boolean {
+    for (const connection of this.#connections.values()) if (this.#needsIdentifying(connection)) return false;
+    return true;
+  }
+
+  /** Must be called before the client is ready. In a cluster, only the first client runs scripts. */
+  watch(client: RedisClient): void {
+    if (!client.isCluster) this.#watchConnection(client);
+    else if (!this.#cluster) this.#watchCluster(client as Cluster);
+  }
+
+  /** For a client that only subscribes, and so cannot send INFO. */
+  ignore(client: RedisClient): void {
+    this.#connections.delete(client);
+  }
+
+  /** @throws the driver's error */
+  async identify(): Promise<void> {
+    const unknown = [...this.#connections.values()].filter((connection) => this.#needsIdentifying(connection));
+    await Promise.all(unknown.map((connection) => this.#identify(connection)));
+  }
+
+  /** Asks each connected master for its current settings. */
+  async readMasters(): Promise<ServerInfo[]> {
+    const connections = [...this.#connections.values()].filter(({ server }) => server && !server.isReadOnlyReplica);
+    return await Promise.all(connections.map(({ client }) => this.#readInfo(client)));
+  }
+
+  /** Resolves to whether all known masters were still running when this method was called. */
+  async pingMasters(): Promise<boolean> {
+    if (this.#masters.size === 0 || this.#findMissingMasters().length > 0) return false;
+
+    const connections = [...this.#connections.values()].filter(({ server }) => !server?.isReadOnlyReplica);
+    const replies = connections.map(async (connection) => {
+      const { client, server } = connection;
+      if (!server || !this.#masters.has(server.runId)) return false;
+      await client.call('ping');
+      // After a reconnect, the driver sends the command again.
+      return connection.server === server;
+    });
+    return (await Promise.allSettled(replies)).every((reply) => reply.status === 'fulfilled' && reply.value);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#connections.clear();
+    clearTimeout(this.#searchTimer);
+  }
+
+  #watchConnection(client: RedisClient): void {
+    const connection: Connection = { client };
+    this.#connections.set(client, connection);
+
+    client.on('ready', () => {
+      // If this fails, the next grant or lost lock repeats it, and its caller gets the error.
+      if (this.#connections.has(client)) this.#identify(connection).catch(() => undefined);
+    });
+    client.on('close', () => (connection.server = undefined));
+  }
+
+  #watchCluster(cluster: Cluster): void {
+    this.#cluster = cluster;
+
+    // The driver replaces the client of a node that has lost its connection.
+    cluster.on('+node', (node: Redis) => node.once('connect', () => this.#watchConnection(node)));
+    cluster.on('-node', (node: Redis) => {
+      this.#connections.delete(node);
+      this.#searchMissingMasters();
+    });
+    for (const event of ['ready', 'refresh']) cluster.on(event, () => this.#connectToMasters(cluster));
+  }
+
+  #connectToMasters(cluster: Cluster): void {
+    // Before that, a node that is still connecting would fail the driver's ready check.
+    if (cluster.status !== 'ready' || this.#isClosed) return;
+
+    const nodes = cluster.nodes('master');
+    for (const node of nodes) if (node.status === 'wait') node.connect().catch(() => undefined);
+    this.identify().catch(() => undefined);
+
+    // A master that is missing although every shard has one has been removed from the cluster.
+    const isComplete = nodes.every((node) => this.#connections.get(node)?.server?.isReadOnlyReplica === false);
+    if (isComplete) for (const { runId } of this.#findMissingMasters()) this.#masters.delete(runId);
+  }
+
+  #searchMissingMasters(): void {
+    if (this.#searchTimer || this.#isClosed) return;
+
+    this.#searchTimer = setTimeout(() => {
+      this.#searchTimer = undefined;
+      if (this.#findMissingMasters().length === 0) return;
+      if (this.#cluster?.status === 'ready') this.#cluster.refreshSlotsCache();
+      this.#searchMissingMasters();
+    }, CLUSTER_SEARCH_MS).unref();
+  }
+
+  #needsIdentifying({ client, server, wasListedAsReplica }: Connection): boolean {
+    if (client.status !== 'ready') return false;
+    if (!server) return true;
+    // A replica can be promoted while its connection stays open.
+    return this.#cluster ? isListedAsReplica(client) !== wasListedAsReplica : server.isReadOnlyReplica;
+  }
+
+  #identify(connection: Connection): Promise<void> {
+    const readServer = async (): Promise<void> => {
+      const { client } = connection;
+      const wasListedAsReplica = isListedAsReplica(client);
+      const server = await this.#readInfo(client);
+      connection.server = server;
+      connection.wasListedAsReplica = wasListedAsReplica;
+      if (!this.#isClosed) this.#onIdentified(client, server);
+    };
+
+    return (connection.identifying ??= readServer().finally(() => (connection.identifying = undefined)));
+  }
+
+  #readInfo(client: RedisClient): Promise<ServerInfo> {
+    return readInfoSafely(client, this.#cluster ? undefined : this.routingKey);
+  }
+
+  #onIdentified(client: RedisClient, server: ServerInfo): void {
+    const { runId } = server;
+
+    if (server.isReadOnlyReplica) {
+      // A master that has stepped down has handed its writes over.
+      if (this.#cluster) this.#masters.delete(runId);
+      return;
+    }
+
+    this.listener.onMaster(server);
+    if (runId === '') return;
+
+    const [previous] = this.#cluster ? this.#findMissingMasters() : this.#masters.values();
+    const isNew = !this.#masters.has(runId);
+    this.#masters.set(runId, server);
+    if (!isNew || !previous) return;
+
+    this.#masters.delete(previous.runId);
+    this.listener.onReplaced({ previous, next: server, isPlanned: wasMovedByFailover(client) });
+  }
+
+  /** Returns the known masters to which no connection leads. */
+  #findMissingMasters(): ServerInfo[] {
+    const nodes = this.#cluster && new Set<RedisClient>(this.#cluster.nodes('all'));
+    const connections = [...this.#connections.values()].filter(({ client }) => nodes?.has(client) ?? true);
+    const reached = new Set(connections.map(({ server }) => server?.runId));
+    return [...this.#masters.values()].filter(({ runId }) => !reached.has(runId));
+  }
+}
+
+function isListedAsReplica(node: RedisClient): boolean {
+  return (node as Redis).options.readOnly === true;
+}
