@@ -1,0 +1,157 @@
+// Several processes contend while a Redis without persistence is restarted. The full run also measures the last release.
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Project } from '../../support/package/project.js';
+import { RELEASE_TARBALL } from '../../support/package/release.js';
+import { printNote } from '../../support/print-note.js';
+import { Child } from '../../support/processes/child.js';
+import { createSeededRandom } from '../../support/random.js';
+import { IS_FULL_RUN, SEED } from '../../support/rounds.js';
+import { RedisCluster } from '../../support/servers/redis-cluster.js';
+import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
+import { startTogether, stopAll } from '../../support/servers/start-together.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
+
+const SCRIPT = 'test/faults/redis/restart-chaos.child.mjs';
+const STOCK = { appendonly: 'no' };
+const PROCESSES = 3;
+const COUNTERS = ['a', 'b', 'c'];
+const POOL = { key: 'pool', permits: 2 };
+/** Each round has every kind of restart once. */
+const ROUNDS = IS_FULL_RUN ? 2 : 1;
+
+interface Section {
+  readonly key: string;
+  readonly start: number;
+  readonly end: number;
+  readonly token: string;
+}
+
+interface Deployment {
+  readonly servers: readonly RedisServer[];
+  readonly urls: readonly string[];
+}
+
+const DEPLOYMENTS: Record<string, () => Promise<Deployment>> = {
+  'one server': () => startServers(1),
+  'a quorum': () => startServers(3),
+  'a cluster': async () => {
+    const { nodes, url } = await RedisCluster.start(2, STOCK);
+    return { servers: nodes, urls: [url] };
+  },
+};
+
+async function startServers(count: number): Promise<Deployment> {
+  const servers = await startTogether(Array.from({ length: count }, () => startRedis({ config: STOCK })));
+  return { servers, urls: servers.map(({ url }) => url) };
+}
+
+/** Keeps the folder, in which a cluster's node has its configuration. */
+async function restartEmpty(server: RedisServer): Promise<void> {
+  const [, folder = ''] = (await server.administer((admin) => admin.config('GET', 'dir'))) as string[];
+  await rm(join(folder, 'dump.rdb'), { force: true });
+  await server.restart('kept');
+}
+
+const RESTARTS: readonly ((server: RedisServer, random: () => number) => Promise<void>)[] = [
+  restartEmpty,
+  async function restartFromSnapshot(server, random) {
+    await server.administer((admin) => admin.save());
+    await sleep(300 + 700 * random());
+    await server.restart('kept');
+  },
+  async function restartTwice(server, random) {
+    await restartEmpty(server);
+    await sleep(500 * random());
+    await restartEmpty(server);
+  },
+];
+
+/** Counts the sections that began while their key had all the holders that it allows. */
+function countOverlaps(sections: readonly Section[]): number {
+  return sections.filter(({ key, start }) => {
+    const others = sections.filter((other) => other.key === key && other.start < start && other.end > start);
+    return others.length >= (key === POOL.key ? POOL.permits : 1);
+  }).length;
+}
+
+function countFallenTokens(sections: readonly Section[]): number {
+  return COUNTERS.flatMap((counter) => {
+    const inOrder = sections.filter(({ key }) => key === counter).sort((a, b) => a.start - b.start);
+    return inOrder.filter(({ token }, i) => BigInt(token) <= BigInt(inOrder[i - 1]?.token ?? 0));
+  }).length;
+}
+
+async function runChaos(script: string, { servers, urls }: Deployment) {
+  const random = createSeededRandom(SEED);
+  const folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-chaos-'));
+  await Promise.all(COUNTERS.map((key) => writeFile(join(folder, key), '0')));
+
+  // A quorum has no permits.
+  const locks = [...COUNTERS.map((key) => ({ key })), ...(urls.length === 1 ? [POOL] : [])];
+  // Some sections outlast a restart.
+  const createWorkTimes = () => Array.from({ length: 16 }, () => Math.round(random() < 0.2 ? 3_000 * random() : 50));
+  const children = Array.from({ length: PROCESSES }, () => {
+    const plans = locks.map((lock) => ({ ...lock, workTimes: createWorkTimes() }));
+    return new Child<Section | 'ready'>(script, [JSON.stringify({ urls, folder, plans })], { silent: true });
+  });
+
+  const getSections = () => children.flatMap(({ messages }) => messages.filter((message) => message !== 'ready'));
+
+  const untilAllKeysWork = (): Promise<void> => {
+    const since = Number(process.hrtime.bigint()) / 1e6;
+    const works = ({ key }: { key: string }) => getSections().some((each) => each.key === key && each.start > since);
+    return pollUntil('every key has a new holder', () => Promise.resolve(locks.every(works)), 60_000);
+  };
+
+  try {
+    await Promise.all(children.map((child) => child.receive()));
+    await untilAllKeysWork();
+
+    for (let round = 0; round < ROUNDS; round++) {
+      for (const restart of RESTARTS) {
+        await restart(servers[Math.floor(random() * servers.length)]!, random);
+        await untilAllKeysWork();
+      }
+    }
+
+    for (const child of children) child.send('stop');
+    const ends = await Promise.all(children.map(async (child) => [(await child.exited).code, child.output]));
+    expect(ends).toEqual(children.map(() => [0, '']));
+
+    const sections = getSections();
+    const counts = await Promise.all(COUNTERS.map(async (key) => Number(await readFile(join(folder, key), 'utf8'))));
+    return {
+      overlaps: countOverlaps(sections),
+      lostUpdates: sections.filter(({ key }) => key !== POOL.key).length - counts.reduce((a, b) => a + b),
+      fallenTokens: countFallenTokens(sections),
+      finishedSections: sections.length,
+    };
+  } finally {
+    await Promise.all(children.map((child) => child.stop()));
+    await rm(folder, { recursive: true, force: true });
+  }
+}
+
+async function measure(script: string, start: () => Promise<Deployment>): ReturnType<typeof runChaos> {
+  const deployment = await start();
+  return await runChaos(script, deployment).finally(() => stopAll(deployment.servers));
+}
+
+async function measureRelease(start: () => Promise<Deployment>): ReturnType<typeof runChaos> {
+  const released = await Project.fromTarball(RELEASE_TARBALL);
+  await released.copy(SCRIPT);
+  return await measure(join(released.folder, SCRIPT), start).finally(() => released.remove());
+}
+
+it.concurrent.each(Object.entries(DEPLOYMENTS))(
+  'restarts give no key a second holder on %s',
+  async (name, start) => {
+    const [present, released] = await Promise.all([measure(SCRIPT, start), IS_FULL_RUN && measureRelease(start)]);
+    if (released) printNote(`Restarts on ${name}: ${JSON.stringify({ present, released })}`);
+    expect(present).toMatchObject({ overlaps: 0, lostUpdates: 0, fallenTokens: 0 });
+  },
+  600_000,
+);

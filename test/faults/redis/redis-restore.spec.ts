@@ -1,0 +1,272 @@
+// What holders and callers see when Redis comes back without their locks. The tests mostly wait, so they run concurrently.
+import { postponeWhenBusy } from 'nestjs-locked';
+import { type Hold, type Lease, type LockBackend, Locker } from 'nestjs-locked/core';
+import { redis, redisQuorum } from 'nestjs-locked/redis';
+import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
+import { RedisCluster } from '../../support/servers/redis-cluster.js';
+import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
+import { untilLost } from '../../support/until-lost.js';
+
+const STOCK = { appendonly: 'no' };
+const LONG_LEASE = { lease: '10m' } as const;
+const PAUSE_MS = 10_000;
+const PAUSE = { code: 'LOCK_BACKEND', message: expect.stringContaining('has restarted') as unknown };
+const TAKEN = { code: 'LOCK_LOST', reason: 'taken' };
+
+/** The servers, proxies and Lockers of one test. */
+class Setup {
+  readonly cleanups: (() => unknown)[] = [];
+  readonly warnings: string[] = [];
+
+  async server(config = STOCK): Promise<RedisServer> {
+    const server = await startRedis({ config });
+    this.cleanups.push(() => server.stop());
+    return server;
+  }
+
+  async proxy({ url }: RedisServer): Promise<TcpProxy> {
+    const proxy = await TcpProxy.start(url);
+    this.cleanups.push(() => proxy.close());
+    return proxy;
+  }
+
+  /** Returns a Locker that has reached its server. */
+  async locker(target: { url: string } | LockBackend): Promise<Locker> {
+    const onWarning = (message: string): void => void this.warnings.push(message);
+    const locker = new Locker('url' in target ? redis({ url: target.url, onWarning }) : target);
+    this.cleanups.push(() => locker.close({ drain: 0 }));
+    await locker.ping();
+    return locker;
+  }
+}
+
+function test(title: string, body: (setup: Setup) => Promise<void>): void {
+  const run = async (): Promise<void> => {
+    const setup = new Setup();
+
+    try {
+      await body(setup);
+    } finally {
+      for (const cleanup of setup.cleanups.reverse()) await cleanup();
+    }
+  };
+
+  it.concurrent(title, run, 90_000);
+}
+
+const readLock = (server: RedisServer, key = 'key'): Promise<string | null> =>
+  server.administer((admin) => admin.get(`lock:${key}`));
+
+async function untilRestored(server: RedisServer, lease: Lease): Promise<void> {
+  const isStored = async () => (await readLock(server, lease.key))?.startsWith(`${lease.token}.`) === true;
+  await pollUntil('the lock is restored', async () => lease.state === 'lost' || ((await isStored()) && lease.state === 'held'));
+  expect(lease.state).toBe('held');
+}
+
+/** Resolves with the first refusal that the pause causes. Until the process has reconnected, the errors differ. */
+async function untilPaused(locker: Locker, key = 'free'): Promise<unknown> {
+  for (;;) {
+    const error = await locker.using(key, { wait: 0 }, () => new Error('Granted.')).catch((reason: Error) => reason);
+    expect(error).toMatchObject({ code: 'LOCK_BACKEND' });
+    if (error.message.includes('has restarted')) return error;
+  }
+}
+
+describe('a restart without the data', () => {
+  test('keeps an idle holder, and delays new locks with one warning', async (setup) => {
+    const server = await setup.server();
+    const [holder, other] = [await setup.locker(server), await setup.locker(server)];
+    const lease = await holder.acquire('key', LONG_LEASE);
+    // Only its pings keep the last contact of the holder younger than the pause.
+    await expect(other.acquire('key', { wait: PAUSE_MS + 500 })).rejects.toMatchObject({ code: 'LOCK_TIMEOUT' });
+
+    const restartedAt = performance.now();
+    await server.restart('lost');
+    await untilRestored(server, lease);
+    await untilPaused(other);
+    const fallbacks = { wait: 300, onBusy: () => 'busy', onUnavailable: () => 'unavailable' };
+    expect(await other.using('free', fallbacks, () => 'granted')).toBe('unavailable');
+
+    await other.using('free', { lease: '1s' }, () => undefined);
+    expect(performance.now() - restartedAt).toBeGreaterThan(PAUSE_MS);
+    expect(await other.tryAcquire('key')).toBeFalsy();
+    expect(await lease.release()).toEqual({ released: true });
+    expect(await other.using('key', ({ token }) => token)).toBeGreaterThan(lease.token);
+    expect(setup.warnings).toEqual([PAUSE.message]);
+  });
+
+  test('postpones a BullMQ job during the pause, but not in an outage', async (setup) => {
+    const server = await setup.server();
+    const locker = await setup.locker(server);
+    const { wait, onUnavailable } = postponeWhenBusy();
+    const job = { moveToDelayed: () => Promise.resolve() };
+    const run = () => locker.using('free', { wait, onUnavailable: (error) => onUnavailable(error, job) }, () => 1);
+
+    await server.kill();
+    await expect(run()).rejects.toMatchObject({ code: 'LOCK_BACKEND' });
+    await server.restart('lost');
+    await untilPaused(locker);
+    await expect(run()).rejects.toMatchObject({ name: 'DelayedError' });
+  });
+
+  test('is noticed without the ready check', async (setup) => {
+    const server = await setup.server();
+    const locker = await setup.locker(redis({ url: server.url, connection: { enableReadyCheck: false } }));
+    const lease = await locker.acquire('key', LONG_LEASE);
+    await server.restart('lost');
+    await untilRestored(server, lease);
+    await untilPaused(locker);
+  });
+
+  test('keeps the holders of permits, and their limit', async (setup) => {
+    const server = await setup.server();
+    const options = { ...LONG_LEASE, permits: 2 };
+    const holders = [await setup.locker(server), await setup.locker(server)];
+    const leases = await Promise.all(holders.map((holder) => holder.acquire('key', options)));
+
+    await server.restart('lost');
+    const newcomer = await setup.locker(server);
+    await pollUntil('both are restored', async () => (await newcomer.backend.inspect?.('key'))?.length === 2);
+    expect(await newcomer.tryAcquire('key', options)).toBeFalsy();
+    for (const lease of leases) expect(await lease.release()).toEqual({ released: true });
+  });
+
+  test('replaces the released lock that a snapshot contains', async (setup) => {
+    const server = await setup.server();
+    const locker = await setup.locker(server);
+    await locker.using('key', LONG_LEASE, () => server.administer((admin) => admin.save()));
+    const lease = await locker.acquire('key', LONG_LEASE);
+    await server.restart('kept');
+    await untilRestored(server, lease);
+  });
+
+  test('does not use the grant for a request that the driver has resent', async (setup) => {
+    const [server, successor] = [await setup.server(), await setup.server()];
+    const network = await setup.proxy(server);
+    const locker = await setup.locker(network);
+    network.filter((direction, chunk) => {
+      if (direction === 'toServer' && chunk.includes('lock:free') && network.closedCount === 0) {
+        network.retarget(successor.url);
+        network.cut();
+      }
+
+      return chunk;
+    });
+    await untilPaused(locker);
+    expect(await readLock(successor, 'free')).toBeNull();
+  });
+});
+
+describe('a lock is not restored', () => {
+  for (const options of [{}, { permits: 1 }]) {
+    test(`after a new process has held and released it, with ${JSON.stringify(options)}`, async (setup) => {
+      const server = await setup.server();
+      const network = await setup.proxy(server);
+      const lease = await (await setup.locker(network)).acquire('key', { ...LONG_LEASE, ...options });
+
+      network.refuse();
+      await server.restart('lost');
+      await (await setup.locker(server)).using('key', options, () => undefined);
+      await network.heal();
+      expect(await untilLost(lease)).toMatchObject(TAKEN);
+      expect(await readLock(server)).toBeNull();
+    });
+  }
+
+  test('after a second restart has erased the trace of another holder', async (setup) => {
+    const server = await setup.server();
+    const network = await setup.proxy(server);
+    const other = await setup.locker(server);
+    const lease = await (await setup.locker(network)).acquire('key', LONG_LEASE);
+
+    network.refuse();
+    await server.restart('lost');
+    await untilPaused(other);
+    await other.using('key', { lease: '1s' }, () => undefined);
+    await server.restart('lost');
+    await network.heal();
+    expect(await untilLost(lease)).toMatchObject(TAKEN);
+    expect(await readLock(server)).toBeNull();
+  });
+
+  test('after it was deleted from the same server', async (setup) => {
+    const server = await setup.server();
+    const network = await setup.proxy(server);
+    const lease = await (await setup.locker(network)).acquire('key', { lease: '6s' });
+    await server.administer((admin) => admin.flushdb());
+    network.cut();
+    expect(await untilLost(lease)).toMatchObject(TAKEN);
+  });
+
+  test('after it was released or revoked', async (setup) => {
+    const server = await setup.server();
+    const locker = await setup.locker(server);
+    const [released, revoked] = [await locker.acquire('released', LONG_LEASE), await locker.acquire('key', LONG_LEASE)];
+    const witness = await locker.acquire('witness', LONG_LEASE);
+    await locker.revoke('key', { token: revoked.token, reason: 'test' });
+
+    await server.kill();
+    await released.release().catch(() => undefined);
+    await server.restart('lost');
+    await untilRestored(server, witness);
+    expect([await readLock(server, 'released'), await readLock(server)]).toEqual([null, null]);
+  });
+
+  test('if its lease ends while the renewal is on the way', async (setup) => {
+    const server = await setup.server();
+    const backend = redis({ url: server.url });
+    await setup.locker(backend);
+    const { signal } = new AbortController();
+    const request = { key: 'key', owner: 'owner', leaseMs: 60_000, turns: 1, mode: 'exclusive' as const };
+    const hold = (await backend.acquire({ ...request, mayWait: false, signal })) as Hold;
+
+    let isActive = true;
+    const renewal = new Promise((resolve) => {
+      const suspected = (): void => {
+        resolve(hold.renew?.(request.leaseMs));
+        isActive = false;
+      };
+
+      hold.watch?.({ ended: () => undefined, suspected, isActive: () => isActive });
+    });
+    await server.restart('lost');
+    await pollUntil('the holder renews', () => Promise.resolve(!isActive));
+    expect([await renewal, await readLock(server)]).toEqual([false, null]);
+  });
+});
+
+describe('one server of several', () => {
+  test('of a quorum gets no vote until the holder has restored its lock', async (setup) => {
+    const servers = [await setup.server(), await setup.server(), await setup.server()] as const;
+    const [, restarted, unreachable] = servers;
+    const network = await setup.proxy(unreachable);
+    const connect = (targets: readonly { url: string }[]) => setup.locker(redisQuorum(targets.map(({ url }) => ({ url }))));
+    const other = await connect(servers);
+    network.refuse();
+    const slowNetwork = await setup.proxy(restarted);
+    const lease = await (await connect([servers[0], slowNetwork, network])).acquire('key', LONG_LEASE);
+
+    slowNetwork.refuse();
+    await restarted.restart('lost');
+    await expect(other.acquire('key', { wait: '2s' })).rejects.toMatchObject({ code: 'LOCK_TIMEOUT' });
+    await other.using('free', () => undefined);
+
+    await slowNetwork.heal();
+    await untilRestored(restarted, lease);
+  });
+
+  test('of a cluster pauses new locks, and gets its locks back', async (setup) => {
+    const cluster = await RedisCluster.start(2, STOCK);
+    setup.cleanups.push(() => cluster.stop());
+    const [holder, other] = [await setup.locker(cluster), await setup.locker(cluster)];
+    const owner = await cluster.getSlotOwner(await cluster.getSlot('lock:key'));
+    const lease = await holder.acquire('key', LONG_LEASE);
+
+    // The node keeps its place in the cluster, and has no persistence.
+    await owner.restart('kept');
+    await untilPaused(other, 'key');
+    await cluster.untilServing();
+    await untilRestored(owner, lease);
+  });
+});
