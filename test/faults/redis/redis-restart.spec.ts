@@ -1,9 +1,12 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { type Lease, Locker } from '../../../lib/core/index.js';
+import { currentTick, every, type Lease, Locker } from '../../../lib/core/index.js';
 import { redis } from '../../../lib/backends/redis/index.js';
+import { allowWarnings } from '../../support/allow-warnings.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { RedisSentinel } from '../../support/servers/redis-sentinel.js';
 import { RedisFixture } from '../../support/fixtures/redis.fixture.js';
+
+allowWarnings(/will keep retrying/);
 
 const LEASE_MS = 3_000;
 const OPTIONS = { lease: LEASE_MS, wait: 20_000 };
@@ -19,14 +22,7 @@ async function acquireEventually(locker: Locker, key: string): Promise<Lease> {
   }
 }
 
-const untilAborted = (lease: Lease): Promise<unknown> =>
-  new Promise((resolve) => {
-    lease.signal.addEventListener('abort', () => {
-      resolve(lease.signal.reason);
-    });
-  });
-
-/** F40, F41: the server is killed while locks are in use. */
+/** F40: the server is killed while locks are in use. redis-restore.spec.ts has F41, in which it loses its data. */
 describe('redis: kill -9 of the server', () => {
   let fixture: RedisFixture;
   let holder: Locker;
@@ -53,19 +49,24 @@ describe('redis: kill -9 of the server', () => {
     next.assertHeld();
   });
 
-  it('with its data lost: the holder is notified, the waiter gets the key, and tokens grow', async () => {
-    const lease = await holder.acquire('order', OPTIONS);
-    const loss = untilAborted(lease);
-    const waiting = acquireEventually(fixture.locker(), 'order');
-    await fixture.untilQueued('order', 1);
-    await fixture.server.restart('lost');
-    expect(await loss).toMatchObject({ code: 'LOCK_LOST', reason: 'taken' });
-    const next = await waiting;
-    expect(next.token).toBeGreaterThan(lease.token);
-    // The first holder's late renewal and release must not restore its lock.
-    expect(await lease.release()).toMatchObject({ released: false });
-    next.assertHeld();
-    expect(await fixture.getToken('order')).toBe(next.token);
+  it('with its data kept: a job that ticks each second misses at most two ticks', async () => {
+    const job = holder.job('job', every(1_000));
+    const ticks: number[] = [];
+    const rings: Promise<void>[] = [];
+    const timer = setInterval(() => rings.push(job.ring(() => void ticks.push(Number(currentTick())))), 250);
+    const untilTicks = (count: number) => pollUntil(`${count} ticks ran`, () => Promise.resolve(ticks.length >= count));
+
+    try {
+      await untilTicks(2);
+      await fixture.server.restart('kept');
+      await untilTicks(ticks.length + 3);
+    } finally {
+      clearInterval(timer);
+      await Promise.all(rings);
+    }
+
+    const dueCount = (ticks.at(-1)! - ticks[0]!) / 1_000 + 1;
+    expect(dueCount - new Set(ticks).size).toBeLessThanOrEqual(2);
   });
 
   it('scripts are flushed repeatedly without affecting any caller', async () => {

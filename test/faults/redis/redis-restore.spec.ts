@@ -3,14 +3,17 @@ import { postponeWhenBusy } from 'nestjs-locked';
 import { type Hold, type Lease, type LockBackend, Locker } from 'nestjs-locked/core';
 import { redis, redisQuorum } from 'nestjs-locked/redis';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
+import { startClusterReplica } from '../../support/servers/cluster-replica.js';
 import { RedisCluster } from '../../support/servers/redis-cluster.js';
-import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
+import { RedisSentinel } from '../../support/servers/redis-sentinel.js';
+import { ADMIN, type RedisConfig, type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { untilLost } from '../../support/until-lost.js';
 
 const STOCK = { appendonly: 'no' };
 const LONG_LEASE = { lease: '10m' } as const;
 const PAUSE_MS = 10_000;
+const SHORT_PAUSE_MS = 1_000;
 const PAUSE = { code: 'LOCK_BACKEND', message: expect.stringContaining('has restarted') as unknown };
 const TAKEN = { code: 'LOCK_LOST', reason: 'taken' };
 
@@ -19,7 +22,7 @@ class Setup {
   readonly cleanups: (() => unknown)[] = [];
   readonly warnings: string[] = [];
 
-  async server(config = STOCK): Promise<RedisServer> {
+  async server(config: RedisConfig = STOCK): Promise<RedisServer> {
     const server = await startRedis({ config });
     this.cleanups.push(() => server.stop());
     return server;
@@ -73,6 +76,29 @@ async function untilPaused(locker: Locker, key = 'free'): Promise<unknown> {
   }
 }
 
+/** The first refusal comes right after the process has found the new server, so it names nearly the whole pause. */
+async function expectShortPause(locker: Locker, key = 'free'): Promise<void> {
+  const [, remainingMs] = /another (\d+) ms/.exec(String(await untilPaused(locker, key))) ?? [];
+  expect(Number(remainingMs)).toBeLessThanOrEqual(SHORT_PAUSE_MS);
+  await locker.using(key, () => undefined);
+}
+
+test('a free lock takes one request, and one for its release', async (setup) => {
+  const network = await setup.proxy(await setup.server());
+  const locker = await setup.locker(network);
+  await locker.using('first', () => undefined);
+
+  let traffic = '';
+  network.filter((direction, chunk) => {
+    if (direction === 'toServer') traffic += chunk.toString();
+    return chunk;
+  });
+  await locker.using('key', () => undefined);
+  const commands = [...traffic.matchAll(/^\*\d+\r\n\$\d+\r\n(\w+)/gm)].map(([, name]) => name);
+  // The test of the subscription runs in the background.
+  expect(commands.filter((name) => name !== 'publish')).toEqual(['evalsha', 'evalsha']);
+});
+
 describe('a restart without the data', () => {
   test('keeps an idle holder, and delays new locks with one warning', async (setup) => {
     const server = await setup.server();
@@ -94,6 +120,19 @@ describe('a restart without the data', () => {
     expect(await lease.release()).toEqual({ released: true });
     expect(await other.using('key', ({ token }) => token)).toBeGreaterThan(lease.token);
     expect(setup.warnings).toEqual([PAUSE.message]);
+  });
+
+  test('gives onUnavailable to a call that was already in the queue', async (setup) => {
+    const server = await setup.server();
+    const [holder, other] = [await setup.locker(server), await setup.locker(server)];
+    await holder.acquire('key', LONG_LEASE);
+    const fallbacks = { ...LONG_LEASE, wait: '8s', onBusy: () => 'busy', onUnavailable: () => 'unavailable' } as const;
+    const result = other.using('key', fallbacks, () => 'granted');
+    const isQueued = () => server.administer(async (admin) => (await admin.exists('nestjs-locked:queue{lock:key}')) === 1);
+    await pollUntil('the call is in the queue', isQueued);
+
+    await server.restart('lost');
+    expect(await result).toBe('unavailable');
   });
 
   test('postpones a BullMQ job during the pause, but not in an outage', async (setup) => {
@@ -155,6 +194,57 @@ describe('a restart without the data', () => {
     });
     await untilPaused(locker);
     expect(await readLock(successor, 'free')).toBeNull();
+  });
+});
+
+describe('the pause is short', () => {
+  test('with an append-only file', async (setup) => {
+    const server = await setup.server({ appendonly: 'yes' });
+    const locker = await setup.locker(server);
+    await server.restart('kept');
+    await expectShortPause(locker);
+  });
+
+  test('after a Sentinel has replaced a dead master', async (setup) => {
+    const sentinel = await RedisSentinel.start();
+    setup.cleanups.push(() => sentinel.stop());
+    for (const server of sentinel.servers) await server.administer((admin) => admin.config('SET', 'appendonly', 'no'));
+    const locker = await setup.locker(sentinel);
+
+    await (await sentinel.master()).kill();
+    await Promise.all([sentinel.failOver(), expectShortPause(locker)]);
+  });
+
+  for (const signal of ['SIGKILL', 'SIGSTOP'] as const) {
+    test(`after a cluster has replaced a master that got ${signal}`, async (setup) => {
+      const cluster = await RedisCluster.start(3, STOCK);
+      setup.cleanups.push(() => cluster.stop());
+      const master = await cluster.getSlotOwner(await cluster.getSlot('lock:free'));
+      const replica = await startClusterReplica(cluster, master);
+      setup.cleanups.push(() => replica.stop());
+      const locker = await setup.locker(cluster);
+      await locker.using('free', () => undefined);
+
+      master.signal(signal);
+      await expectShortPause(locker);
+    });
+  }
+
+  test('after a replica has taken over, which gets the lock that it has missed', async (setup) => {
+    const config = { ...STOCK, masterauth: ADMIN.password, 'repl-diskless-sync-delay': '0' };
+    const master = await setup.server(config);
+    const network = await setup.proxy(master);
+    const replica = await setup.server({ ...config, replicaof: `${master.host} ${master.port}` });
+    const isLinked = () => replica.administer(async (admin) => (await admin.info()).includes('master_link_status:up'));
+    await pollUntil('the replica is linked', isLinked);
+    const locker = await setup.locker(network);
+    await replica.administer((admin) => admin.replicaof('NO', 'ONE'));
+
+    const lease = await locker.acquire('key', LONG_LEASE);
+    network.retarget(replica.url);
+    network.cut();
+    await expectShortPause(locker);
+    await untilRestored(replica, lease);
   });
 });
 

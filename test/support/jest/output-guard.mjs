@@ -8,6 +8,8 @@ const ALWAYS_ALLOWED = [
   /^ExperimentalWarning /,
   // The same text goes to the NestJS logger, where a spec must expect it. The warnings about a result do not.
   /^NESTJS_LOCKED_MODULE (?!The Observable of |The lock on .* does not cover )/,
+  // Whether a request falls into the pause after a restart depends on timing.
+  /^NESTJS_LOCKED_REDIS .*Redis has restarted or failed over/,
   // A stalled machine can cause these in any spec that uses a server, a job or a leader election.
   /^NESTJS_LOCKED_JOB .* lost its lock, because the event loop was blocked/,
   /^NESTJS_LOCKED_REDIS .*The Redis clock differs/,

@@ -1,11 +1,12 @@
 /* Reads and interprets the reply to INFO. */
 
 import { isOutage } from '../../../core/contract/errors.js';
-import { isCommandDenied } from '../client/error.kinds.js';
+import { isCommandDenied, isKeyDenied } from '../client/error.kinds.js';
 import type { RedisClient } from '../client/redis.client.js';
 import { toBackendError } from '../client/redis.errors.js';
 
 const INFO_SOURCE = "return redis.call('info')";
+const FORBIDDEN_IN_SCRIPT = /not allowed (from|in) (lua )?script/i;
 
 /** A reason why the server may delete a lock that is held. */
 export interface EvictionRisk {
@@ -85,10 +86,20 @@ export async function readInfo(server: RedisClient): Promise<ServerInfo> {
 export async function readInfoSafely(server: RedisClient, routingKey?: () => string): Promise<ServerInfo> {
   try {
     if (server.options.enableReadyCheck || !routingKey) return await readInfo(server);
-    return new ServerInfo(String(await server.eval(INFO_SOURCE, 1, routingKey())));
+    return await readInfoInScript(server, routingKey());
   } catch (error) {
     if (isOutage(toBackendError(error))) throw error;
-    // A compatible server may forbid INFO in scripts.
-    return new ServerInfo('', isCommandDenied(error));
+    return new ServerInfo('');
+  }
+}
+
+async function readInfoInScript(server: RedisClient, key: string): Promise<ServerInfo> {
+  try {
+    return new ServerInfo(String(await server.eval(INFO_SOURCE, 1, key)));
+  } catch (error) {
+    // A server with an ACL, or one that restricts its scripts, is no twemproxy.
+    const isRestricted = isCommandDenied(error) || isKeyDenied(error) || FORBIDDEN_IN_SCRIPT.test(String(error));
+    if (isRestricted) return await readInfo(server);
+    throw error;
   }
 }

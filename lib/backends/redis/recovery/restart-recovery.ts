@@ -24,6 +24,7 @@ import { LockBackendError } from '../../../core/contract/errors.js';
 import { TIMEOUT_SHARES } from '../../../core/contract/timeout-shares.js';
 import { systemClock } from '../../../core/time/clock.js';
 import { withTimeout } from '../../../core/time/watchdog.js';
+import { ignoreErrors } from '../../../core/util/ignore-errors.js';
 import { YoungMap } from '../../../core/util/young-map.js';
 import { toBackendError } from '../client/redis.errors.js';
 import type { RedisConnections } from '../connections/redis.connections.js';
@@ -69,6 +70,7 @@ export class RestartRecovery {
   #replacedAt = -Infinity;
   #pausedUntil: number | undefined;
   #visitTimer: NodeJS.Timeout | undefined;
+  #hasExplainedPause = false;
   #isPinging = false;
   #isClosed = false;
 
@@ -115,12 +117,14 @@ export class RestartRecovery {
 
     if (remainingMs <= 0) {
       this.#pausedUntil = undefined;
+      this.#hasExplainedPause = false;
       return undefined;
     }
 
     const message =
       'Redis has restarted or failed over, and may have lost locks that are still held. ' +
       `This process requests no new lock for another ${String(remainingMs)} ms, so that their holders can restore them.`;
+    this.#explainPause(message);
     const error = new LockBackendError(message, { key, backend: 'redis', outcome: 'not-applied', transient: true });
     return markAsPause(error, remainingMs);
   }
@@ -139,6 +143,14 @@ export class RestartRecovery {
     this.#isClosed = true;
     clearInterval(this.#visitTimer);
     this.servers.close();
+  }
+
+  /** Warns once for each pause that delays a request. */
+  #explainPause(message: string): void {
+    if (this.#hasExplainedPause) return;
+    this.#hasExplainedPause = true;
+    // An error of the user's function must not fail a call that can wait.
+    ignoreErrors(() => this.#options.onWarning('redis-restarted', message, { records: false }));
   }
 
   async #connectAndIdentify(): Promise<void> {

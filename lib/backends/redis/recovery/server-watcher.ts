@@ -3,8 +3,8 @@ import type { RedisClient } from '../client/redis.client.js';
 import { readInfoSafely, type ServerInfo } from '../protocol/server-info.js';
 import { wasMovedByFailover } from '../sentinel/failover.gate.js';
 
-/** How often a cluster is asked for its masters while one of them is missing. */
-const CLUSTER_SEARCH_MS = 400;
+/** How often a server that has not answered is asked again, and a cluster while one of its masters is missing. */
+const RETRY_MS = 400;
 
 /** One master has taken the place of another. */
 export interface Replacement {
@@ -110,11 +110,17 @@ export class ServerWatcher {
     const connection: Connection = { client };
     this.#connections.set(client, connection);
 
-    client.on('ready', () => {
-      // If this fails, the next grant or lost lock repeats it, and its caller gets the error.
-      if (this.#connections.has(client)) this.#identify(connection).catch(() => undefined);
-    });
+    client.on('ready', () => this.#identifyInBackground(connection));
     client.on('close', () => (connection.server = undefined));
+  }
+
+  /** Without a ready check, the server may still be loading its data. A request that needs the answer gets the error. */
+  #identifyInBackground(connection: Connection): void {
+    const { client, server } = connection;
+    if (server || client.status !== 'ready' || !this.#connections.has(client)) return;
+
+    const retry = (): void => this.#identifyInBackground(connection);
+    this.#identify(connection).catch(() => setTimeout(retry, RETRY_MS).unref());
   }
 
   #watchCluster(cluster: Cluster): void {
@@ -150,7 +156,7 @@ export class ServerWatcher {
       if (this.#findMissingMasters().length === 0) return;
       if (this.#cluster?.status === 'ready') this.#cluster.refreshSlotsCache();
       this.#searchMissingMasters();
-    }, CLUSTER_SEARCH_MS).unref();
+    }, RETRY_MS).unref();
   }
 
   #needsIdentifying({ client, server, wasListedAsReplica }: Connection): boolean {

@@ -1,10 +1,12 @@
 // The startup checks of an application that starts before its Redis answers.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { jest } from '@jest/globals';
 import { Redis } from 'ioredis';
 import { LockService } from 'nestjs-locked';
-import type { LockBackend } from 'nestjs-locked/core';
+import { every, type LockBackend, Locker } from 'nestjs-locked/core';
 import { redis, redisQuorum } from 'nestjs-locked/redis';
 import { createClient } from 'redis';
+import { allowWarnings } from '../../../support/allow-warnings.js';
 import { captureWarnings } from '../../../support/capture-warnings.js';
 import { boot } from '../../../support/nest/application.js';
 import { runNode } from '../../../support/processes/run-node.js';
@@ -19,6 +21,8 @@ import { pollUntil } from '../../../support/timing/poll-until.js';
 const EVICTING = { maxmemory: '100mb', 'maxmemory-policy': 'allkeys-lru' };
 const EVICTION = expect.stringContaining('may evict locks') as unknown;
 
+allowWarnings(/Skipping the ready check/, /will keep retrying|is paused/, /\[ExceptionHandler\] LockUsageError/);
+
 const warnings = captureWarnings();
 const cleanups: (() => unknown)[] = [];
 let evicting: RedisServer;
@@ -32,8 +36,8 @@ afterEach(async () => {
 });
 afterAll(() => Promise.all([evicting, ...safe].map((server) => server.stop())));
 
-async function start(backend: LockBackend | string): Promise<LockService> {
-  const app = await boot({}, { backend, strict: true });
+async function start(backend: LockBackend | string, allow: string[] = []): Promise<LockService> {
+  const app = await boot({}, { backend, strict: { allow } });
   cleanups.push(() => app.close());
   return app.get(LockService);
 }
@@ -63,27 +67,40 @@ async function healUntilTestLock(network: TcpProxy): Promise<void> {
 
 const lockOnce = (locks: LockService): Promise<string> => locks.using('key', () => 'locked');
 
-async function expectOnlyPingRefuses(locks: LockService): Promise<void> {
-  await untilWarned('may evict');
-  expect(await lockOnce(locks)).toBe('locked');
+const lateRefusalOf = (id: string): object => ({ ...refusalOf(id), code: 'LOCK_BACKEND' });
 
-  await expect(locks.ping()).rejects.toMatchObject(refusalOf('redis-eviction'));
-  await expect(lockOnce(locks)).rejects.toMatchObject(refusalOf('redis-eviction'));
+/** Also covers the first call that reaches the server, which does not wait for the checks. */
+async function expectRefusal(locks: LockService, id = 'redis-eviction'): Promise<void> {
+  await pollUntil('a call is refused', async () => {
+    const error = await lockOnce(locks).catch((reason: unknown) => reason);
+    expect(error).toMatchObject({ code: 'LOCK_BACKEND' });
+    return String(error).includes('refuses');
+  });
+  await expect(lockOnce(locks)).rejects.toMatchObject(lateRefusalOf(id));
+  await expect(locks.ping()).rejects.toMatchObject(refusalOf(id));
+}
+
+async function expectEvictionRefusal(locks: LockService): Promise<void> {
+  await expectRefusal(locks);
+  await untilWarned('may evict');
   expect(warnings).toEqual([EVICTION]);
 }
 
-describe('eviction causes one warning, and strict refuses it only after a ping', () => {
+const untilGranted = (locks: LockService): Promise<void> =>
+  pollUntil('a lock is granted', async () => (await lockOnce(locks)) === 'locked');
+
+describe('eviction causes one warning, and strict refuses every lock', () => {
   it('on a server that starts late', async () => {
     await evicting.kill();
     const locks = await start(evicting.url);
     await evicting.restart('kept');
-    await expectOnlyPingRefuses(locks);
+    await expectEvictionRefusal(locks);
   });
 
   it('after a slow first call of credentials', async () => {
     let callCount = 0;
     const credentials = () => sleep(++callCount === 1 ? 1_300 : 20, LOCKER);
-    await expectOnlyPingRefuses(await start(redis({ url: `redis://127.0.0.1:${evicting.port}`, credentials })));
+    await expectEvictionRefusal(await start(redis({ url: `redis://127.0.0.1:${evicting.port}`, credentials })));
   });
 
   it("with the user's ioredis client", async () => {
@@ -92,7 +109,7 @@ describe('eviction causes one warning, and strict refuses it only after a ping',
     cleanups.push(() => client.disconnect());
     const locks = await start(redis({ client }));
     await network.heal();
-    await expectOnlyPingRefuses(locks);
+    await expectEvictionRefusal(locks);
   });
 
   it("with the user's node-redis client", async () => {
@@ -103,7 +120,7 @@ describe('eviction causes one warning, and strict refuses it only after a ping',
     const locks = await start(redis({ client }));
     await network.heal();
     await connecting;
-    await expectOnlyPingRefuses(locks);
+    await expectEvictionRefusal(locks);
   });
 
   it('behind a Sentinel whose master starts late', async () => {
@@ -113,7 +130,7 @@ describe('eviction causes one warning, and strict refuses it only after a ping',
     await evicting.kill();
     const locks = await start(`redis+sentinel://locker:${LOCKER.password}@127.0.0.1:${sentinel.port}/locks`);
     await evicting.restart('kept');
-    await expectOnlyPingRefuses(locks);
+    await expectEvictionRefusal(locks);
   });
 
   it('on a cluster', async () => {
@@ -123,21 +140,61 @@ describe('eviction causes one warning, and strict refuses it only after a ping',
     const locks = await start(cluster.url);
     await Promise.all(cluster.nodes.map((node) => node.restart('kept')));
     await cluster.untilServing();
-    await expectOnlyPingRefuses(locks);
+    await expectEvictionRefusal(locks);
   }, 60_000);
 });
 
-it('warns about the late minority of a quorum', async () => {
+it('ends a late refusal when the server is corrected, and a job survives it', async () => {
+  const server = await startRedis({ config: EVICTING });
+  cleanups.push(() => server.stop());
+  const network = await hide(server);
+  const backend = redis({ url: network.url });
+  const locks = await start(backend);
+  await network.heal();
+  await expectRefusal(locks);
+
+  const scheduler = new Locker(backend);
+  cleanups.push(() => scheduler.close());
+  const work = jest.fn<() => void>();
+  const tick = scheduler.job('job', every(60_000)).ring(work);
+  await server.administer((admin) => admin.config('SET', 'maxmemory-policy', 'noeviction'));
+  await tick;
+  expect([work.mock.calls.length, await lockOnce(locks)]).toEqual([1, 'locked']);
+});
+
+it('refuses a user that may not run INFO, at startup and later, until it may', async () => {
+  const server = await startRedis();
+  cleanups.push(() => server.stop());
+  const setInfo = (rule: string) => server.administer((admin) => admin.call('ACL', 'SETUSER', LOCKER.username, rule));
+  await setInfo('-info');
+  await expect(start(server.url)).rejects.toMatchObject(refusalOf('redis-info-denied'));
+
+  const network = await hide(server);
+  const locks = await start(network.url);
+  await network.heal();
+  await expectRefusal(locks, 'redis-info-denied');
+  await setInfo('+info');
+  await untilGranted(locks);
+});
+
+it('only warns about one late server of a quorum, also after a ping', async () => {
   const network = await hide(evicting);
   const locks = await start(redisQuorum([...safe, network].map(({ url }) => ({ url }))));
   await network.heal();
   await untilWarned('may evict');
+  await locks.ping();
   expect(await lockOnce(locks)).toBe('locked');
-
-  // A ping returns when a majority has answered.
-  await pollUntil('a ping fails', async () => (await Promise.allSettled([locks.ping()]))[0].status === 'rejected');
-  await expect(lockOnce(locks)).rejects.toMatchObject(refusalOf('redis-eviction'));
   expect(warnings).toEqual([expect.stringMatching(/node 3 .*may evict/)]);
+});
+
+it('refuses two late servers of a quorum', async () => {
+  const second = await startRedis({ config: EVICTING });
+  cleanups.push(() => second.stop());
+  const networks = [await hide(evicting), await hide(second)];
+  const locks = await start(redisQuorum([safe[0], ...networks].map(({ url }) => ({ url }))));
+  await Promise.all(networks.map((network) => network.heal()));
+  await pollUntil('both are reported', () => Promise.resolve(warnings.length === 2));
+  await expectRefusal(locks);
 });
 
 it('says nothing about a default server', async () => {
@@ -167,18 +224,19 @@ it('continues if onWarning throws', async () => {
   };
   const locks = await start(redis({ url: network.url, onWarning }));
   await healUntilTestLock(network);
-  expect(await lockOnce(locks)).toBe('locked');
-  await expect(locks.ping()).rejects.toMatchObject(refusalOf('redis-eviction'));
+  await expectRefusal(locks);
 });
 
 describe('twemproxy', () => {
   const connection = { enableReadyCheck: false, disableClientInfo: true };
 
+  const allow = ['redis-sharding-proxy', 'redis-eviction'];
+
   async function startBehind(shards: readonly RedisServer[]) {
     const proxy = await Twemproxy.start(shards);
     cleanups.push(() => proxy.stop());
     const network = await hide(proxy);
-    const locks = await start(redis({ url: network.url, connection }));
+    const locks = await start(redis({ url: network.url, connection }), allow);
     await healUntilTestLock(network);
     return { locks, network };
   }
@@ -187,7 +245,7 @@ describe('twemproxy', () => {
     const { locks, network } = await startBehind(safe);
     expect(warnings).toEqual([expect.stringContaining('sharding proxy')]);
 
-    const other = await start(redis({ url: network.url, connection }));
+    const other = await start(redis({ url: network.url, connection }), allow);
     const leases = await Promise.all(Array.from({ length: 20 }, (_, i) => locks.acquire(`order:${i}`)));
     for (const { key } of leases) expect(await other.tryAcquire(key)).toBeFalsy();
     await Promise.all(leases.map((lease) => lease.release()));

@@ -61,7 +61,8 @@ it('takes two requests before INFO, and leaves no key', async () => {
   await start({ url: server.url });
   const commands = recordCommands();
   expect(await start({ url: proxy.url, connection: { enableReadyCheck: false, disableClientInfo: true } })).toEqual([]);
-  expect(commands).toEqual(['auth', 'eval', 'del', 'info', 'evalsha', 'evalsha', 'ping', 'quit']);
+  // The first script identifies the server, and the probe does not wait for it.
+  expect(commands).toEqual(['auth', 'eval', 'eval', 'del', 'info', 'evalsha', 'evalsha', 'ping', 'quit']);
   expect(await listProbeKeys()).toEqual([]);
 });
 
@@ -89,7 +90,8 @@ describe('if the ready check has shown that the server answers INFO', () => {
     proxy.filter((direction, chunk) => {
       hasProbed ||= chunk.includes('nestjs-locked:probe');
       if (direction === 'toServer' || !hasProbed) return chunk;
-      return Buffer.from(chunk.toString().replace(/\$\d+\r\n# Server.*/s, '-LOADING Redis is loading\r\n'));
+      const infoReplies = /\$\d+\r\n# Server[^]*?# Keyspace\r\n(db.*\r\n)*\r\n/g;
+      return Buffer.from(chunk.toString().replace(infoReplies, '-LOADING Redis is loading\r\n'));
     });
     proxy.add(latency({ latencyMs: 50 }));
     const locker = new Locker(redis({ url: proxy.url }));
@@ -141,10 +143,17 @@ it.each<[string, string[], Partial<RedisLockOptions>, string | undefined]>([
 it.each([
   ['its keys', ['~lock:*', ...['floor', 'queue', 'waiters'].map((part) => `~nestjs-locked:${part}*`), ...COMMANDS]],
   ['EVAL', [...LEAST_PRIVILEGES, '-eval']],
-  ['INFO', [...LEAST_PRIVILEGES, '-info']],
 ])('does not disturb the startup of a user that is denied %s', async (_, rules) => {
   await start({ url: server.url });
   expect(await start({ url: await createUser(rules), connection: { enableReadyCheck: false } })).toEqual([]);
+});
+
+it('reports only the denial of INFO to a user that is denied it', async () => {
+  const url = await createUser([...LEAST_PRIVILEGES, '-info']);
+  expect(await start({ url, connection: { enableReadyCheck: false } })).toEqual([
+    expect.stringContaining('not allowed to run INFO'),
+    expect.objectContaining({ code: 'LOCK_USAGE' }),
+  ]);
 });
 
 it('probes without the namespace if keyOf refuses unknown keys in that namespace', async () => {
@@ -229,17 +238,19 @@ it.each([
 });
 
 describe('with imitated replies', () => {
-  /** The reply to INFO can follow in the same chunk. */
-  const replaceFirstLine = (chunk: Buffer, line: string): Buffer => Buffer.from(chunk.toString().replace(/^.*/, line));
+  /** The probe's reply is an integer. Replies to INFO can precede and follow it. */
+  const PROBE_REPLY = /^:.*/m;
+  const hasProbeReply = (chunk: Buffer): boolean => PROBE_REPLY.test(chunk.toString());
+  const replaceProbeReply = (chunk: Buffer, line: string): Buffer => Buffer.from(chunk.toString().replace(PROBE_REPLY, line));
 
   /** Replaces the first reply to a request that contains `text`. */
   function replaceReply(text: string, reply: string): void {
     let state: 'waiting' | 'sent' | 'replaced' = 'waiting';
     proxy.filter((direction, chunk) => {
       if (direction === 'toServer' && state === 'waiting' && chunk.includes(text)) state = 'sent';
-      if (direction === 'toServer' || state !== 'sent') return chunk;
+      if (direction === 'toServer' || state !== 'sent' || !hasProbeReply(chunk)) return chunk;
       state = 'replaced';
-      return replaceFirstLine(chunk, reply);
+      return replaceProbeReply(chunk, reply);
     });
   }
   afterEach(() => server.administer((admin) => admin.flushall()));
@@ -269,9 +280,9 @@ describe('with imitated replies', () => {
     let isForDeadShard = false;
     proxy.filter((direction, chunk) => {
       if (direction === 'toClient') {
-        const reply = isForDeadShard ? replaceFirstLine(chunk, '-ERR Connection refused') : chunk;
+        if (!isForDeadShard || !hasProbeReply(chunk)) return chunk;
         isForDeadShard = false;
-        return reply;
+        return replaceProbeReply(chunk, '-ERR Connection refused');
       }
       isForDeadShard ||= chunk.includes('lock:shop:');
       if (chunk.includes('\r\ndel\r\n')) commands.push('del');

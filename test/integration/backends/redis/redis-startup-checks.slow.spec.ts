@@ -143,7 +143,7 @@ describe('redis: startup checks', () => {
       const proxy = await TcpProxy.start(server.url);
       const getTime = Date.now;
       let requests = 0;
-      // The driver sends the first INFO. The server answers the second at the real time.
+      // The driver sends the first INFO, and the backend two more. The server answers them at the real time.
       jest.spyOn(Date, 'now').mockImplementation(() => getTime() + offsetMs - (requests < 2 ? delayMs : 0));
       proxy.filter((_, chunk) => {
         if (chunk.includes('$4\r\ninfo\r\n')) requests++;
@@ -151,7 +151,7 @@ describe('redis: startup checks', () => {
       });
       const { warnings } = await pingOnce(proxy.url);
       await proxy.close();
-      expect(requests).toBe(2);
+      expect(requests).toBe(3);
       return warnings;
     }
 
