@@ -36,24 +36,24 @@ export function postponeWhenBusy(delay: Duration = '1s'): {
   let hasWarned = false;
 
   const postpone = async (cause: Error, job: PostponableJob): Promise<never> => {
-      if (typeof (job as Partial<PostponableJob> | undefined)?.moveToDelayed !== 'function') {
-        const message = 'postponeWhenBusy() needs a BullMQ job as the first argument of the locked method.';
-        throw new LockUsageError(message, { cause });
-      }
+    if (typeof (job as Partial<PostponableJob> | undefined)?.moveToDelayed !== 'function') {
+      const message = 'postponeWhenBusy() needs a BullMQ job as the first argument of the locked method.';
+      throw new LockUsageError(message, { cause });
+    }
 
-      // The `queue` of a running job is its worker.
-      const { queue } = job as { queue?: { opts?: { maxStartedAttempts?: number } } };
+    // The `queue` of a running job is its worker.
+    const { queue } = job as { queue?: { opts?: { maxStartedAttempts?: number } } };
 
-      if (queue?.opts?.maxStartedAttempts && !hasWarned) {
-        hasWarned = true;
-        new Logger('nestjs-locked').warn(
-          'postponeWhenBusy() has postponed a job of a worker with `maxStartedAttempts`. BullMQ counts each postponement as a start, so a job with a busy key can fail without running. Remove `maxStartedAttempts`.',
-        );
-      }
+    if (queue?.opts?.maxStartedAttempts && !hasWarned) {
+      hasWarned = true;
+      new Logger('nestjs-locked').warn(
+        'postponeWhenBusy() has postponed a job of a worker with `maxStartedAttempts`. BullMQ counts each postponement as a start, so a job with a busy key can fail without running. Remove `maxStartedAttempts`.',
+      );
+    }
 
-      await job.moveToDelayed(Date.now() + Math.round(delayMs * (0.5 + Math.random())), job.token);
-      // BullMQ recognises its DelayedError by name, so this package does not have to load BullMQ.
-      throw Object.assign(new Error('The job was postponed, because its lock is busy.'), { name: 'DelayedError' });
+    await job.moveToDelayed(Date.now() + Math.round(delayMs * (0.5 + Math.random())), job.token);
+    // BullMQ recognises its DelayedError by name, so this package does not have to load BullMQ.
+    throw Object.assign(new Error('The job was postponed, because its lock is busy.'), { name: 'DelayedError' });
   };
 
   return {

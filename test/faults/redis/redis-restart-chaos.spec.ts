@@ -137,13 +137,23 @@ async function runChaos(script: string, { servers, urls }: Deployment) {
 
 async function measure(script: string, start: () => Promise<Deployment>): ReturnType<typeof runChaos> {
   const deployment = await start();
-  return await runChaos(script, deployment).finally(() => stopAll(deployment.servers));
+
+  try {
+    return await runChaos(script, deployment);
+  } finally {
+    await stopAll(deployment.servers);
+  }
 }
 
 async function measureRelease(start: () => Promise<Deployment>): ReturnType<typeof runChaos> {
   const released = await Project.fromTarball(RELEASE_TARBALL);
-  await released.copy(SCRIPT);
-  return await measure(join(released.folder, SCRIPT), start).finally(() => released.remove());
+
+  try {
+    await released.copy(SCRIPT);
+    return await measure(join(released.folder, SCRIPT), start);
+  } finally {
+    await released.remove();
+  }
 }
 
 it.concurrent.each(Object.entries(DEPLOYMENTS))(

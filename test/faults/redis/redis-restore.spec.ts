@@ -1,4 +1,5 @@
 // What holders and callers see when Redis comes back without their locks. The tests mostly wait, so they run concurrently.
+import { jest } from '@jest/globals';
 import { postponeWhenBusy } from 'nestjs-locked';
 import { type Hold, type Lease, type LockBackend, Locker } from 'nestjs-locked/core';
 import { redis, redisQuorum } from 'nestjs-locked/redis';
@@ -9,6 +10,8 @@ import { RedisSentinel } from '../../support/servers/redis-sentinel.js';
 import { ADMIN, type RedisConfig, type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { untilLost } from '../../support/until-lost.js';
+
+jest.setTimeout(90_000);
 
 const STOCK = { appendonly: 'no' };
 const LONG_LEASE = { lease: '10m' } as const;
@@ -44,8 +47,8 @@ class Setup {
   }
 }
 
-function test(title: string, body: (setup: Setup) => Promise<void>): void {
-  const run = async (): Promise<void> => {
+function withSetup(body: (setup: Setup) => Promise<void>): () => Promise<void> {
+  return async () => {
     const setup = new Setup();
 
     try {
@@ -54,309 +57,380 @@ function test(title: string, body: (setup: Setup) => Promise<void>): void {
       for (const cleanup of setup.cleanups.reverse()) await cleanup();
     }
   };
-
-  it.concurrent(title, run, 90_000);
 }
 
 const readLock = (server: RedisServer, key = 'key'): Promise<string | null> =>
   server.administer((admin) => admin.get(`lock:${key}`));
 
-async function untilRestored(server: RedisServer, lease: Lease): Promise<void> {
+async function expectRestored(server: RedisServer, lease: Lease): Promise<void> {
   const isStored = async () => (await readLock(server, lease.key))?.startsWith(`${lease.token}.`) === true;
-  await pollUntil('the lock is restored', async () => lease.state === 'lost' || ((await isStored()) && lease.state === 'held'));
+  await pollUntil(
+    'the lock is restored',
+    async () => lease.state === 'lost' || ((await isStored()) && lease.state === 'held'),
+  );
   expect(lease.state).toBe('held');
 }
 
 /** Resolves with the first refusal that the pause causes. Until the process has reconnected, the errors differ. */
-async function untilPaused(locker: Locker, key = 'free'): Promise<unknown> {
+async function expectPause(locker: Locker, key = 'free'): Promise<unknown> {
   for (;;) {
-    const error = await locker.using(key, { wait: 0 }, () => new Error('Granted.')).catch((reason: Error) => reason);
+    const error = await locker.using(key, { wait: 0 }, () => new Error('Granted.')).catch((reason: unknown) => reason);
     expect(error).toMatchObject({ code: 'LOCK_BACKEND' });
-    if (error.message.includes('has restarted')) return error;
+    if (String(error).includes('has restarted')) return error;
   }
 }
 
 /** The first refusal comes right after the process has found the new server, so it names nearly the whole pause. */
 async function expectShortPause(locker: Locker, key = 'free'): Promise<void> {
-  const [, remainingMs] = /another (\d+) ms/.exec(String(await untilPaused(locker, key))) ?? [];
+  const [, remainingMs] = /another (\d+) ms/.exec(String(await expectPause(locker, key))) ?? [];
   expect(Number(remainingMs)).toBeLessThanOrEqual(SHORT_PAUSE_MS);
   await locker.using(key, () => undefined);
 }
 
-test('a free lock takes one request, and one for its release', async (setup) => {
-  const network = await setup.proxy(await setup.server());
-  const locker = await setup.locker(network);
-  await locker.using('first', () => undefined);
-
-  let traffic = '';
-  network.filter((direction, chunk) => {
-    if (direction === 'toServer') traffic += chunk.toString();
-    return chunk;
-  });
-  await locker.using('key', () => undefined);
-  const commands = [...traffic.matchAll(/^\*\d+\r\n\$\d+\r\n(\w+)/gm)].map(([, name]) => name);
-  // The test of the subscription runs in the background.
-  expect(commands.filter((name) => name !== 'publish')).toEqual(['evalsha', 'evalsha']);
-});
-
-describe('a restart without the data', () => {
-  test('keeps an idle holder, and delays new locks with one warning', async (setup) => {
-    const server = await setup.server();
-    const [holder, other] = [await setup.locker(server), await setup.locker(server)];
-    const lease = await holder.acquire('key', LONG_LEASE);
-    // Only its pings keep the last contact of the holder younger than the pause.
-    await expect(other.acquire('key', { wait: PAUSE_MS + 500 })).rejects.toMatchObject({ code: 'LOCK_TIMEOUT' });
-
-    const restartedAt = performance.now();
-    await server.restart('lost');
-    await untilRestored(server, lease);
-    await untilPaused(other);
-    const fallbacks = { wait: 300, onBusy: () => 'busy', onUnavailable: () => 'unavailable' };
-    expect(await other.using('free', fallbacks, () => 'granted')).toBe('unavailable');
-
-    await other.using('free', { lease: '1s' }, () => undefined);
-    expect(performance.now() - restartedAt).toBeGreaterThan(PAUSE_MS);
-    expect(await other.tryAcquire('key')).toBeFalsy();
-    expect(await lease.release()).toEqual({ released: true });
-    expect(await other.using('key', ({ token }) => token)).toBeGreaterThan(lease.token);
-    expect(setup.warnings).toEqual([PAUSE.message]);
-  });
-
-  test('gives onUnavailable to a call that was already in the queue', async (setup) => {
-    const server = await setup.server();
-    const [holder, other] = [await setup.locker(server), await setup.locker(server)];
-    await holder.acquire('key', LONG_LEASE);
-    const fallbacks = { ...LONG_LEASE, wait: '8s', onBusy: () => 'busy', onUnavailable: () => 'unavailable' } as const;
-    const result = other.using('key', fallbacks, () => 'granted');
-    const isQueued = () => server.administer(async (admin) => (await admin.exists('nestjs-locked:queue{lock:key}')) === 1);
-    await pollUntil('the call is in the queue', isQueued);
-
-    await server.restart('lost');
-    expect(await result).toBe('unavailable');
-  });
-
-  test('postpones a BullMQ job during the pause, but not in an outage', async (setup) => {
-    const server = await setup.server();
-    const locker = await setup.locker(server);
-    const { wait, onUnavailable } = postponeWhenBusy();
-    const job = { moveToDelayed: () => Promise.resolve() };
-    const run = () => locker.using('free', { wait, onUnavailable: (error) => onUnavailable(error, job) }, () => 1);
-
-    await server.kill();
-    await expect(run()).rejects.toMatchObject({ code: 'LOCK_BACKEND' });
-    await server.restart('lost');
-    await untilPaused(locker);
-    await expect(run()).rejects.toMatchObject({ name: 'DelayedError' });
-  });
-
-  test('is noticed without the ready check', async (setup) => {
-    const server = await setup.server();
-    const locker = await setup.locker(redis({ url: server.url, connection: { enableReadyCheck: false } }));
-    const lease = await locker.acquire('key', LONG_LEASE);
-    await server.restart('lost');
-    await untilRestored(server, lease);
-    await untilPaused(locker);
-  });
-
-  test('keeps the holders of permits, and their limit', async (setup) => {
-    const server = await setup.server();
-    const options = { ...LONG_LEASE, permits: 2 };
-    const holders = [await setup.locker(server), await setup.locker(server)];
-    const leases = await Promise.all(holders.map((holder) => holder.acquire('key', options)));
-
-    await server.restart('lost');
-    const newcomer = await setup.locker(server);
-    await pollUntil('both are restored', async () => (await newcomer.backend.inspect?.('key'))?.length === 2);
-    expect(await newcomer.tryAcquire('key', options)).toBeFalsy();
-    for (const lease of leases) expect(await lease.release()).toEqual({ released: true });
-  });
-
-  test('replaces the released lock that a snapshot contains', async (setup) => {
-    const server = await setup.server();
-    const locker = await setup.locker(server);
-    await locker.using('key', LONG_LEASE, () => server.administer((admin) => admin.save()));
-    const lease = await locker.acquire('key', LONG_LEASE);
-    await server.restart('kept');
-    await untilRestored(server, lease);
-  });
-
-  test('does not use the grant for a request that the driver has resent', async (setup) => {
-    const [server, successor] = [await setup.server(), await setup.server()];
-    const network = await setup.proxy(server);
+it.concurrent(
+  'a free lock takes one request, and one for its release',
+  withSetup(async (setup) => {
+    const network = await setup.proxy(await setup.server());
     const locker = await setup.locker(network);
-    network.filter((direction, chunk) => {
-      if (direction === 'toServer' && chunk.includes('lock:free') && network.closedCount === 0) {
-        network.retarget(successor.url);
-        network.cut();
-      }
+    await locker.using('first', () => undefined);
 
+    let traffic = '';
+    network.filter((direction, chunk) => {
+      if (direction === 'toServer') traffic += chunk.toString();
       return chunk;
     });
-    await untilPaused(locker);
-    expect(await readLock(successor, 'free')).toBeNull();
-  });
+    await locker.using('key', () => undefined);
+    const commands = [...traffic.matchAll(/^\*\d+\r\n\$\d+\r\n(\w+)/gm)].map(([, name]) => name);
+    // The test of the subscription runs in the background.
+    expect(commands.filter((name) => name !== 'publish')).toEqual(['evalsha', 'evalsha']);
+  }),
+);
+
+describe('a restart without the data', () => {
+  it.concurrent(
+    'keeps an idle holder, and delays new locks with one warning',
+    withSetup(async (setup) => {
+      const server = await setup.server();
+      const [holder, other] = [await setup.locker(server), await setup.locker(server)];
+      const lease = await holder.acquire('key', LONG_LEASE);
+      // Only its pings keep the last contact of the holder younger than the pause.
+      await expect(other.acquire('key', { wait: PAUSE_MS + 500 })).rejects.toMatchObject({ code: 'LOCK_TIMEOUT' });
+
+      const restartedAt = performance.now();
+      await server.restart('lost');
+      await expectRestored(server, lease);
+      await expectPause(other);
+      const fallbacks = { wait: 300, onBusy: () => 'busy', onUnavailable: () => 'unavailable' };
+      expect(await other.using('free', fallbacks, () => 'granted')).toBe('unavailable');
+
+      await other.using('free', { lease: '1s' }, () => undefined);
+      expect(performance.now() - restartedAt).toBeGreaterThan(PAUSE_MS);
+      expect(await other.tryAcquire('key')).toBeFalsy();
+      expect(await lease.release()).toEqual({ released: true });
+      expect(await other.using('key', ({ token }) => token)).toBeGreaterThan(lease.token);
+      expect(setup.warnings).toEqual([PAUSE.message]);
+    }),
+  );
+
+  it.concurrent(
+    'gives onUnavailable to a call that was already in the queue',
+    withSetup(async (setup) => {
+      const server = await setup.server();
+      const [holder, other] = [await setup.locker(server), await setup.locker(server)];
+      await holder.acquire('key', LONG_LEASE);
+      const fallbacks = {
+        ...LONG_LEASE,
+        wait: '8s',
+        onBusy: () => 'busy',
+        onUnavailable: () => 'unavailable',
+      } as const;
+      const result = other.using('key', fallbacks, () => 'granted');
+      const isQueued = () =>
+        server.administer(async (admin) => (await admin.exists('nestjs-locked:queue{lock:key}')) === 1);
+      await pollUntil('the call is in the queue', isQueued);
+
+      await server.restart('lost');
+      expect(await result).toBe('unavailable');
+    }),
+  );
+
+  it.concurrent(
+    'postpones a BullMQ job during the pause, but not in an outage',
+    withSetup(async (setup) => {
+      const server = await setup.server();
+      const locker = await setup.locker(server);
+      const { wait, onUnavailable } = postponeWhenBusy();
+      const job = { moveToDelayed: () => Promise.resolve() };
+      const run = () => locker.using('free', { wait, onUnavailable: (error) => onUnavailable(error, job) }, () => 1);
+
+      await server.kill();
+      await expect(run()).rejects.toMatchObject({ code: 'LOCK_BACKEND' });
+      await server.restart('lost');
+      await expectPause(locker);
+      await expect(run()).rejects.toMatchObject({ name: 'DelayedError' });
+    }),
+  );
+
+  it.concurrent(
+    'is noticed without the ready check',
+    withSetup(async (setup) => {
+      const server = await setup.server();
+      const locker = await setup.locker(redis({ url: server.url, connection: { enableReadyCheck: false } }));
+      const lease = await locker.acquire('key', LONG_LEASE);
+      await server.restart('lost');
+      await expectRestored(server, lease);
+      await expectPause(locker);
+    }),
+  );
+
+  it.concurrent(
+    'keeps the holders of permits, and their limit',
+    withSetup(async (setup) => {
+      const server = await setup.server();
+      const options = { ...LONG_LEASE, permits: 2 };
+      const holders = [await setup.locker(server), await setup.locker(server)];
+      const leases = await Promise.all(holders.map((holder) => holder.acquire('key', options)));
+
+      await server.restart('lost');
+      const newcomer = await setup.locker(server);
+      await pollUntil('both are restored', async () => (await newcomer.backend.inspect?.('key'))?.length === 2);
+      expect(await newcomer.tryAcquire('key', options)).toBeFalsy();
+      for (const lease of leases) expect(await lease.release()).toEqual({ released: true });
+    }),
+  );
+
+  it.concurrent(
+    'replaces the released lock that a snapshot contains',
+    withSetup(async (setup) => {
+      const server = await setup.server();
+      const locker = await setup.locker(server);
+      await locker.using('key', LONG_LEASE, () => server.administer((admin) => admin.save()));
+      const lease = await locker.acquire('key', LONG_LEASE);
+      await server.restart('kept');
+      await expectRestored(server, lease);
+    }),
+  );
+
+  it.concurrent(
+    'does not use the grant for a request that the driver has resent',
+    withSetup(async (setup) => {
+      const [server, successor] = [await setup.server(), await setup.server()];
+      const network = await setup.proxy(server);
+      const locker = await setup.locker(network);
+      network.filter((direction, chunk) => {
+        if (direction === 'toServer' && chunk.includes('lock:free') && network.closedCount === 0) {
+          network.retarget(successor.url);
+          network.cut();
+        }
+
+        return chunk;
+      });
+      await expectPause(locker);
+      expect(await readLock(successor, 'free')).toBeNull();
+    }),
+  );
 });
 
 describe('the pause is short', () => {
-  test('with an append-only file', async (setup) => {
-    const server = await setup.server({ appendonly: 'yes' });
-    const locker = await setup.locker(server);
-    await server.restart('kept');
-    await expectShortPause(locker);
-  });
+  it.concurrent(
+    'with an append-only file',
+    withSetup(async (setup) => {
+      const server = await setup.server({ appendonly: 'yes' });
+      const locker = await setup.locker(server);
+      await server.restart('kept');
+      await expectShortPause(locker);
+    }),
+  );
 
-  test('after a Sentinel has replaced a dead master', async (setup) => {
-    const sentinel = await RedisSentinel.start();
-    setup.cleanups.push(() => sentinel.stop());
-    for (const server of sentinel.servers) await server.administer((admin) => admin.config('SET', 'appendonly', 'no'));
-    const locker = await setup.locker(sentinel);
+  it.concurrent(
+    'after a Sentinel has replaced a dead master',
+    withSetup(async (setup) => {
+      const sentinel = await RedisSentinel.start();
+      setup.cleanups.push(() => sentinel.stop());
+      for (const server of sentinel.servers)
+        await server.administer((admin) => admin.config('SET', 'appendonly', 'no'));
+      const locker = await setup.locker(sentinel);
 
-    await (await sentinel.master()).kill();
-    await Promise.all([sentinel.failOver(), expectShortPause(locker)]);
-  });
+      await (await sentinel.master()).kill();
+      await Promise.all([sentinel.failOver(), expectShortPause(locker)]);
+    }),
+  );
 
   for (const signal of ['SIGKILL', 'SIGSTOP'] as const) {
-    test(`after a cluster has replaced a master that got ${signal}`, async (setup) => {
-      const cluster = await RedisCluster.start(3, STOCK);
-      setup.cleanups.push(() => cluster.stop());
-      const master = await cluster.getSlotOwner(await cluster.getSlot('lock:free'));
-      const replica = await startClusterReplica(cluster, master);
-      setup.cleanups.push(() => replica.stop());
-      const locker = await setup.locker(cluster);
-      await locker.using('free', () => undefined);
+    it.concurrent(
+      `after a cluster has replaced a master that got ${signal}`,
+      withSetup(async (setup) => {
+        const cluster = await RedisCluster.start(3, STOCK);
+        setup.cleanups.push(() => cluster.stop());
+        const master = await cluster.getSlotOwner(await cluster.getSlot('lock:free'));
+        const replica = await startClusterReplica(cluster, master);
+        setup.cleanups.push(() => replica.stop());
+        const locker = await setup.locker(cluster);
+        await locker.using('free', () => undefined);
 
-      master.signal(signal);
-      await expectShortPause(locker);
-    });
+        if (signal === 'SIGKILL') await master.kill();
+        else master.signal(signal);
+        await expectShortPause(locker);
+      }),
+    );
   }
 
-  test('after a replica has taken over, which gets the lock that it has missed', async (setup) => {
-    const config = { ...STOCK, masterauth: ADMIN.password, 'repl-diskless-sync-delay': '0' };
-    const master = await setup.server(config);
-    const network = await setup.proxy(master);
-    const replica = await setup.server({ ...config, replicaof: `${master.host} ${master.port}` });
-    const isLinked = () => replica.administer(async (admin) => (await admin.info()).includes('master_link_status:up'));
-    await pollUntil('the replica is linked', isLinked);
-    const locker = await setup.locker(network);
-    await replica.administer((admin) => admin.replicaof('NO', 'ONE'));
+  it.concurrent(
+    'after a replica has taken over, which gets the lock that it has missed',
+    withSetup(async (setup) => {
+      const config = { ...STOCK, masterauth: ADMIN.password, 'repl-diskless-sync-delay': '0' };
+      const master = await setup.server(config);
+      const network = await setup.proxy(master);
+      const replica = await setup.server({ ...config, replicaof: `${master.host} ${master.port}` });
+      const isLinked = () =>
+        replica.administer(async (admin) => (await admin.info()).includes('master_link_status:up'));
+      await pollUntil('the replica is linked', isLinked);
+      const locker = await setup.locker(network);
+      await replica.administer((admin) => admin.replicaof('NO', 'ONE'));
 
-    const lease = await locker.acquire('key', LONG_LEASE);
-    network.retarget(replica.url);
-    network.cut();
-    await expectShortPause(locker);
-    await untilRestored(replica, lease);
-  });
+      const lease = await locker.acquire('key', LONG_LEASE);
+      network.retarget(replica.url);
+      network.cut();
+      await expectShortPause(locker);
+      await expectRestored(replica, lease);
+    }),
+  );
 });
 
 describe('a lock is not restored', () => {
   for (const options of [{}, { permits: 1 }]) {
-    test(`after a new process has held and released it, with ${JSON.stringify(options)}`, async (setup) => {
+    it.concurrent(
+      `after a new process has held and released it, with ${JSON.stringify(options)}`,
+      withSetup(async (setup) => {
+        const server = await setup.server();
+        const network = await setup.proxy(server);
+        const lease = await (await setup.locker(network)).acquire('key', { ...LONG_LEASE, ...options });
+
+        network.refuse();
+        await server.restart('lost');
+        await (await setup.locker(server)).using('key', options, () => undefined);
+        await network.heal();
+        expect(await untilLost(lease)).toMatchObject(TAKEN);
+        expect(await readLock(server)).toBeNull();
+      }),
+    );
+  }
+
+  it.concurrent(
+    'after a second restart has erased the trace of another holder',
+    withSetup(async (setup) => {
       const server = await setup.server();
       const network = await setup.proxy(server);
-      const lease = await (await setup.locker(network)).acquire('key', { ...LONG_LEASE, ...options });
+      const other = await setup.locker(server);
+      const lease = await (await setup.locker(network)).acquire('key', LONG_LEASE);
 
       network.refuse();
       await server.restart('lost');
-      await (await setup.locker(server)).using('key', options, () => undefined);
+      await expectPause(other);
+      await other.using('key', { lease: '1s' }, () => undefined);
+      await server.restart('lost');
       await network.heal();
       expect(await untilLost(lease)).toMatchObject(TAKEN);
       expect(await readLock(server)).toBeNull();
-    });
-  }
+    }),
+  );
 
-  test('after a second restart has erased the trace of another holder', async (setup) => {
-    const server = await setup.server();
-    const network = await setup.proxy(server);
-    const other = await setup.locker(server);
-    const lease = await (await setup.locker(network)).acquire('key', LONG_LEASE);
+  it.concurrent(
+    'after it was deleted from the same server',
+    withSetup(async (setup) => {
+      const server = await setup.server();
+      const network = await setup.proxy(server);
+      const lease = await (await setup.locker(network)).acquire('key', { lease: '6s' });
+      await server.administer((admin) => admin.flushdb());
+      network.cut();
+      expect(await untilLost(lease)).toMatchObject(TAKEN);
+    }),
+  );
 
-    network.refuse();
-    await server.restart('lost');
-    await untilPaused(other);
-    await other.using('key', { lease: '1s' }, () => undefined);
-    await server.restart('lost');
-    await network.heal();
-    expect(await untilLost(lease)).toMatchObject(TAKEN);
-    expect(await readLock(server)).toBeNull();
-  });
+  it.concurrent(
+    'after it was released or revoked',
+    withSetup(async (setup) => {
+      const server = await setup.server();
+      const locker = await setup.locker(server);
+      const [released, revoked] = [
+        await locker.acquire('released', LONG_LEASE),
+        await locker.acquire('key', LONG_LEASE),
+      ];
+      const witness = await locker.acquire('witness', LONG_LEASE);
+      await locker.revoke('key', { token: revoked.token, reason: 'test' });
 
-  test('after it was deleted from the same server', async (setup) => {
-    const server = await setup.server();
-    const network = await setup.proxy(server);
-    const lease = await (await setup.locker(network)).acquire('key', { lease: '6s' });
-    await server.administer((admin) => admin.flushdb());
-    network.cut();
-    expect(await untilLost(lease)).toMatchObject(TAKEN);
-  });
+      await server.kill();
+      await released.release().catch(() => undefined);
+      await server.restart('lost');
+      await expectRestored(server, witness);
+      expect([await readLock(server, 'released'), await readLock(server)]).toEqual([null, null]);
+    }),
+  );
 
-  test('after it was released or revoked', async (setup) => {
-    const server = await setup.server();
-    const locker = await setup.locker(server);
-    const [released, revoked] = [await locker.acquire('released', LONG_LEASE), await locker.acquire('key', LONG_LEASE)];
-    const witness = await locker.acquire('witness', LONG_LEASE);
-    await locker.revoke('key', { token: revoked.token, reason: 'test' });
+  it.concurrent(
+    'if its lease ends while the renewal is on the way',
+    withSetup(async (setup) => {
+      const server = await setup.server();
+      const backend = redis({ url: server.url });
+      await setup.locker(backend);
+      const { signal } = new AbortController();
+      const request = { key: 'key', owner: 'owner', leaseMs: 60_000, turns: 1, mode: 'exclusive' as const };
+      const hold = (await backend.acquire({ ...request, mayWait: false, signal })) as Hold;
 
-    await server.kill();
-    await released.release().catch(() => undefined);
-    await server.restart('lost');
-    await untilRestored(server, witness);
-    expect([await readLock(server, 'released'), await readLock(server)]).toEqual([null, null]);
-  });
+      let isActive = true;
+      const renewal = new Promise((resolve) => {
+        const suspected = (): void => {
+          resolve(hold.renew?.(request.leaseMs));
+          isActive = false;
+        };
 
-  test('if its lease ends while the renewal is on the way', async (setup) => {
-    const server = await setup.server();
-    const backend = redis({ url: server.url });
-    await setup.locker(backend);
-    const { signal } = new AbortController();
-    const request = { key: 'key', owner: 'owner', leaseMs: 60_000, turns: 1, mode: 'exclusive' as const };
-    const hold = (await backend.acquire({ ...request, mayWait: false, signal })) as Hold;
-
-    let isActive = true;
-    const renewal = new Promise((resolve) => {
-      const suspected = (): void => {
-        resolve(hold.renew?.(request.leaseMs));
-        isActive = false;
-      };
-
-      hold.watch?.({ ended: () => undefined, suspected, isActive: () => isActive });
-    });
-    await server.restart('lost');
-    await pollUntil('the holder renews', () => Promise.resolve(!isActive));
-    expect([await renewal, await readLock(server)]).toEqual([false, null]);
-  });
+        hold.watch?.({ ended: () => undefined, suspected, isActive: () => isActive });
+      });
+      await server.restart('lost');
+      await pollUntil('the holder renews', () => Promise.resolve(!isActive));
+      expect([await renewal, await readLock(server)]).toEqual([false, null]);
+    }),
+  );
 });
 
 describe('one server of several', () => {
-  test('of a quorum gets no vote until the holder has restored its lock', async (setup) => {
-    const servers = [await setup.server(), await setup.server(), await setup.server()] as const;
-    const [, restarted, unreachable] = servers;
-    const network = await setup.proxy(unreachable);
-    const connect = (targets: readonly { url: string }[]) => setup.locker(redisQuorum(targets.map(({ url }) => ({ url }))));
-    const other = await connect(servers);
-    network.refuse();
-    const slowNetwork = await setup.proxy(restarted);
-    const lease = await (await connect([servers[0], slowNetwork, network])).acquire('key', LONG_LEASE);
+  it.concurrent(
+    'of a quorum gets no vote until the holder has restored its lock',
+    withSetup(async (setup) => {
+      const servers = [await setup.server(), await setup.server(), await setup.server()] as const;
+      const [, restarted, unreachable] = servers;
+      const network = await setup.proxy(unreachable);
+      const connect = (targets: readonly { url: string }[]) =>
+        setup.locker(redisQuorum(targets.map(({ url }) => ({ url }))));
+      const other = await connect(servers);
+      network.refuse();
+      const slowNetwork = await setup.proxy(restarted);
+      const lease = await (await connect([servers[0], slowNetwork, network])).acquire('key', LONG_LEASE);
 
-    slowNetwork.refuse();
-    await restarted.restart('lost');
-    await expect(other.acquire('key', { wait: '2s' })).rejects.toMatchObject({ code: 'LOCK_TIMEOUT' });
-    await other.using('free', () => undefined);
+      slowNetwork.refuse();
+      await restarted.restart('lost');
+      await expect(other.acquire('key', { wait: '2s' })).rejects.toMatchObject({ code: 'LOCK_TIMEOUT' });
+      await other.using('free', () => undefined);
 
-    await slowNetwork.heal();
-    await untilRestored(restarted, lease);
-  });
+      await slowNetwork.heal();
+      await expectRestored(restarted, lease);
+    }),
+  );
 
-  test('of a cluster pauses new locks, and gets its locks back', async (setup) => {
-    const cluster = await RedisCluster.start(2, STOCK);
-    setup.cleanups.push(() => cluster.stop());
-    const [holder, other] = [await setup.locker(cluster), await setup.locker(cluster)];
-    const owner = await cluster.getSlotOwner(await cluster.getSlot('lock:key'));
-    const lease = await holder.acquire('key', LONG_LEASE);
+  it.concurrent(
+    'of a cluster pauses new locks, and gets its locks back',
+    withSetup(async (setup) => {
+      const cluster = await RedisCluster.start(2, STOCK);
+      setup.cleanups.push(() => cluster.stop());
+      const [holder, other] = [await setup.locker(cluster), await setup.locker(cluster)];
+      const owner = await cluster.getSlotOwner(await cluster.getSlot('lock:key'));
+      const lease = await holder.acquire('key', LONG_LEASE);
 
-    // The node keeps its place in the cluster, and has no persistence.
-    await owner.restart('kept');
-    await untilPaused(other, 'key');
-    await cluster.untilServing();
-    await untilRestored(owner, lease);
-  });
+      // The node keeps its place in the cluster, and has no persistence.
+      await owner.restart('kept');
+      await expectPause(other, 'key');
+      await cluster.untilServing();
+      await expectRestored(owner, lease);
+    }),
+  );
 });

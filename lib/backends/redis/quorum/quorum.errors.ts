@@ -40,7 +40,9 @@ export function createNoQuorumError(
     cause: new AggregateError(failures, failures.map(String).join('\n')),
   });
 
-  const pauses = failures.flatMap((failure) => (failure instanceof NodeFailure ? (getPauseMs(failure.cause) ?? []) : []));
+  const pauses = failures.flatMap((failure) =>
+    failure instanceof NodeFailure ? (getPauseMs(failure.cause) ?? []) : [],
+  );
   const isPause = pauses.length > 0 && failures.length - pauses.length <= total - needed;
   return isPause ? markAsPause(error, Math.min(...pauses)) : error;
 }

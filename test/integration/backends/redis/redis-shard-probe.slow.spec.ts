@@ -241,7 +241,8 @@ describe('with imitated replies', () => {
   /** The probe's reply is an integer. Replies to INFO can precede and follow it. */
   const PROBE_REPLY = /^:.*/m;
   const hasProbeReply = (chunk: Buffer): boolean => PROBE_REPLY.test(chunk.toString());
-  const replaceProbeReply = (chunk: Buffer, line: string): Buffer => Buffer.from(chunk.toString().replace(PROBE_REPLY, line));
+  const replaceProbeReply = (chunk: Buffer, line: string): Buffer =>
+    Buffer.from(chunk.toString().replace(PROBE_REPLY, line));
 
   /** Replaces the first reply to a request that contains `text`. */
   function replaceReply(text: string, reply: string): void {

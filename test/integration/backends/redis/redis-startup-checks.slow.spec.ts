@@ -98,7 +98,7 @@ describe('redis: startup checks', () => {
     const proxy = await TcpProxy.start(server.url);
     // The next field gives up its space, so that the reply keeps its length.
     const replace = (fields: string): string => `redis_version:${version}\r\n`.padEnd(fields.length, '#');
-    proxy.filter((_, chunk) => Buffer.from(chunk.toString().replace(/redis_version:.*\r\n.*/, replace)));
+    proxy.filter((_, chunk) => Buffer.from(chunk.toString().replace(/redis_version:.*\r\n.*/g, replace)));
     const { error } = await pingOnce(proxy.url);
     await proxy.close();
     const refusal = `Redis ${version} is too old for locks. Upgrade to 6.0.5 or later.`;
@@ -146,7 +146,7 @@ describe('redis: startup checks', () => {
       // The driver sends the first INFO, and the backend two more. The server answers them at the real time.
       jest.spyOn(Date, 'now').mockImplementation(() => getTime() + offsetMs - (requests < 2 ? delayMs : 0));
       proxy.filter((_, chunk) => {
-        if (chunk.includes('$4\r\ninfo\r\n')) requests++;
+        requests += chunk.toString().split('$4\r\ninfo\r\n').length - 1;
         return chunk;
       });
       const { warnings } = await pingOnce(proxy.url);
