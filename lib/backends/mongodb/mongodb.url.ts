@@ -2,7 +2,7 @@ import type { MongoClient, MongoClientOptions } from 'mongodb';
 import { OPERATION_TIMEOUT_MS } from '../../core/contract/deadline.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
 import { TIMEOUT_SHARES } from '../../core/contract/timeout-shares.js';
-import { cleanUrl } from '../../core/backend/url-parts.js';
+import { assertUnambiguousCredentials, cleanUrl } from '../../core/backend/url-parts.js';
 
 export type MongoClientClass = new (url: string, options: MongoClientOptions) => MongoClient;
 
@@ -34,6 +34,7 @@ export function createClient(Client: MongoClientClass, text: unknown, timeoutMs 
     throw new LockOptionsError('url', 'must start with mongodb:// or mongodb+srv://.');
   }
 
+  assertUnambiguousCredentials(url);
   const query = url.split('?')[1] ?? '';
   const given = new Set([...new URLSearchParams(query).keys()].map((name) => name.toLowerCase()));
   const defaults = Object.entries(getDefaults(timeoutMs)).filter(([name]) => !given.has(name.toLowerCase()));

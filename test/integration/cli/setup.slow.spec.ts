@@ -128,3 +128,12 @@ if (IS_FULL_RUN) {
     expect(await runDoctor(server.url)).toMatchObject({ code: 0, statuses: { locks: 'ok', marks: 'ok' } });
   }, 120_000);
 }
+
+it.each(['postgres', 'mysql'])('doctor prints no part of an ambiguous password in a %s URL', async (scheme) => {
+  const { code, stdout, stderr } = await runCli(
+    ['doctor', '--url', `${scheme}://app:pa@localhost/canary@127.0.0.1`],
+    {},
+  );
+  expect([code === 0, stdout + stderr]).toEqual([false, expect.stringContaining('is ambiguous')]);
+  expect(stdout + stderr).not.toMatch(/canary|localhost/);
+});

@@ -64,6 +64,7 @@ export const MALFORMED: readonly string[] = [
     `${scheme}://locker:${raw}@127.0.0.1/locked`,
     `${scheme}://locker:1/${unencoded}@127.0.0.1/locked`,
     `${scheme}://locker:${unencoded}@127.0.0.1/locked`,
+    `${scheme}://locker:x@${plain}/${plain}@127.0.0.1`,
     `${scheme}://locker:1/x?${plain}@127.0.0.1/locked`,
     `${scheme}://locker:1/x?${plain}%40127.0.0.1/locked`,
     `${scheme}://locker:1/x?table=a&${plain}=1@127.0.0.1/locked`,

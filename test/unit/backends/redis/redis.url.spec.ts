@@ -4,9 +4,6 @@ import { parseRedisUrl } from '../../../../lib/backends/redis/client/redis.url.j
 import { redis } from '../../../../lib/backends/redis/index.js';
 import { LockOptionsError } from '../../../../lib/core/contract/errors.js';
 import * as ioredis from 'ioredis';
-import { allowWarnings } from '../../../support/allow-warnings.js';
-
-allowWarnings(/^NESTJS_LOCKED_URL /);
 
 /*
  * A Sentinel client starts to connect in its constructor. After the failed attempt, ioredis leaves

@@ -2,9 +2,6 @@ import { loadBackend } from '../../../../lib/backends/backend.loader.js';
 import { redis, redisQuorum } from '../../../../lib/backends/redis/index.js';
 import { toRedisAddress, usesRedisDatabase } from '../../../../lib/core/backend/redis-address.js';
 import { toRedisScheme } from '../../../../lib/core/backend/valkey-scheme.js';
-import { allowWarnings } from '../../../support/allow-warnings.js';
-
-allowWarnings(/^NESTJS_LOCKED_URL /);
 
 // These tests only parse URLs. A backend does not connect before its first request.
 
