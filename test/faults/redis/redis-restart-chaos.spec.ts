@@ -7,6 +7,7 @@ import { Project } from '../../support/package/project.js';
 import { RELEASE_TARBALL } from '../../support/package/release.js';
 import { printNote } from '../../support/print-note.js';
 import { Child } from '../../support/processes/child.js';
+import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { createSeededRandom } from '../../support/random.js';
 import { IS_FULL_RUN, SEED } from '../../support/rounds.js';
 import { RedisCluster } from '../../support/servers/redis-cluster.js';
@@ -93,9 +94,13 @@ async function runChaos(script: string, { servers, urls }: Deployment) {
   const locks = [...COUNTERS.map((key) => ({ key })), ...(urls.length === 1 ? [POOL] : [])];
   // Some sections outlast a restart.
   const createWorkTimes = () => Array.from({ length: 16 }, () => Math.round(random() < 0.2 ? 3_000 * random() : 50));
-  const children = Array.from({ length: PROCESSES }, () => {
+  // Each process of a quorum is cut off from another server, so its locks have a bare majority.
+  const deadLink = await TcpProxy.start(servers[0]!.url);
+  deadLink.refuse();
+  const children = Array.from({ length: PROCESSES }, (_, index) => {
+    const ownUrls = urls.map((url, i) => (urls.length > 1 && i === index ? deadLink.url : url));
     const plans = locks.map((lock) => ({ ...lock, workTimes: createWorkTimes() }));
-    return new Child<Section | 'ready'>(script, [JSON.stringify({ urls, folder, plans })], { silent: true });
+    return new Child<Section | 'ready'>(script, [JSON.stringify({ urls: ownUrls, folder, plans })], { silent: true });
   });
 
   const getSections = () => children.flatMap(({ messages }) => messages.filter((message) => message !== 'ready'));
@@ -131,6 +136,7 @@ async function runChaos(script: string, { servers, urls }: Deployment) {
     };
   } finally {
     await Promise.all(children.map((child) => child.stop()));
+    await deadLink.close();
     await rm(folder, { recursive: true, force: true });
   }
 }

@@ -33,7 +33,6 @@ const OWN_OBJECTS: readonly string[] = [
   'non-http-error *',
   'non-http-error stack',
   'prepare *',
-  'quorum.node *',
   'read-only-check *',
   'redis-address *',
   'running-save onWrite',

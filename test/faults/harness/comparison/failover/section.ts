@@ -15,7 +15,7 @@ holds that key. The second table shows the same failover with the
 
 const LIMITS = `### Limits of this measurement
 
-- **\`redis({ client })\` is not protected**, because the backend cannot follow the Sentinels with your client.
+- The row of \`redis({ client })\` shows version 1.10.0, which sent its locks through that client.
 - The counts depend on the traffic. A key is at risk if it is granted between the promotion and the switch, and is still
   held afterwards. Shorter holds, less contention, more frequent extensions and an overloaded machine give fewer second holders.
 - A lost lock does not count as a second holder if its holder is notified first. nestjs-locked renews less often than the
