@@ -22,6 +22,8 @@ const COUNTERS = ['a', 'b', 'c'];
 const POOL = { key: 'pool', permits: 2 };
 /** Each round has every kind of restart once. */
 const ROUNDS = IS_FULL_RUN ? 2 : 1;
+/** The subscriber of an ioredis Cluster closes one socket repeatedly while its node is down. */
+const DRIVER_WARNING = /^.*11 close listeners added to \[Socket\].*\n(\(Use .*\n)?/gm;
 
 interface Section {
   readonly key: string;
@@ -86,24 +88,25 @@ function countFallenTokens(sections: readonly Section[]): number {
 }
 
 async function runChaos(script: string, { servers, urls }: Deployment) {
+  const startedAt = performance.now();
   const random = createSeededRandom(SEED);
   const folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-chaos-'));
   await Promise.all(COUNTERS.map((key) => writeFile(join(folder, key), '0')));
 
   // A quorum has no permits.
   const locks = [...COUNTERS.map((key) => ({ key })), ...(urls.length === 1 ? [POOL] : [])];
-  // Some sections outlast a restart.
-  const createWorkTimes = () => Array.from({ length: 16 }, () => Math.round(random() < 0.2 ? 3_000 * random() : 50));
+  // Some sections outlast a restart, and the 2 s for which a cluster then refuses requests.
+  const createWorkTimes = () => Array.from({ length: 16 }, () => Math.round(random() < 0.2 ? 6_000 * random() : 50));
   // Each process of a quorum is cut off from another server, so its locks have a bare majority.
   const deadLink = await TcpProxy.start(servers[0]!.url);
   deadLink.refuse();
   const children = Array.from({ length: PROCESSES }, (_, index) => {
     const ownUrls = urls.map((url, i) => (urls.length > 1 && i === index ? deadLink.url : url));
     const plans = locks.map((lock) => ({ ...lock, workTimes: createWorkTimes() }));
-    return new Child<Section | 'ready'>(script, [JSON.stringify({ urls: ownUrls, folder, plans })], { silent: true });
+    return new Child<Section>(script, [JSON.stringify({ urls: ownUrls, folder, plans })], { silent: true });
   });
 
-  const getSections = () => children.flatMap(({ messages }) => messages.filter((message) => message !== 'ready'));
+  const getSections = () => children.flatMap(({ messages }) => messages);
 
   const untilAllKeysWork = (): Promise<void> => {
     const since = Number(process.hrtime.bigint()) / 1e6;
@@ -112,7 +115,9 @@ async function runChaos(script: string, { servers, urls }: Deployment) {
   };
 
   try {
-    await Promise.all(children.map((child) => child.receive()));
+    // A process that first connects after a restart does not pause.
+    const haveAllWorked = () => Promise.resolve(children.every(({ messages }) => messages.length > 0));
+    await pollUntil('every process has held a key', haveAllWorked, 60_000);
     await untilAllKeysWork();
 
     for (let round = 0; round < ROUNDS; round++) {
@@ -123,8 +128,11 @@ async function runChaos(script: string, { servers, urls }: Deployment) {
     }
 
     for (const child of children) child.send('stop');
-    const ends = await Promise.all(children.map(async (child) => [(await child.exited).code, child.output]));
-    expect(ends).toEqual(children.map(() => [0, '']));
+
+    for (const child of children) {
+      const { code } = await child.exited;
+      expect([code, child.output.replace(DRIVER_WARNING, '')]).toEqual([0, '']);
+    }
 
     const sections = getSections();
     const counts = await Promise.all(COUNTERS.map(async (key) => Number(await readFile(join(folder, key), 'utf8'))));
@@ -133,6 +141,8 @@ async function runChaos(script: string, { servers, urls }: Deployment) {
       lostUpdates: sections.filter(({ key }) => key !== POOL.key).length - counts.reduce((a, b) => a + b),
       fallenTokens: countFallenTokens(sections),
       finishedSections: sections.length,
+      // A pause makes the run longer.
+      seconds: Math.round((performance.now() - startedAt) / 1000),
     };
   } finally {
     await Promise.all(children.map((child) => child.stop()));

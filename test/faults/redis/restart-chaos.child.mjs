@@ -41,8 +41,6 @@ async function work({ key, permits, workTimes }) {
 }
 
 process.once('message', () => stopping.abort());
-await locks.ping();
-process.send('ready');
 await Promise.all(plans.map(work));
 await locks.close();
 process.disconnect();
