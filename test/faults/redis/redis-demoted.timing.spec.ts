@@ -56,7 +56,8 @@ describe.each(oneInQuickRun(1, DRIVERS))('redis: a demoted master, with %s', (_n
     await copyKey('lock:held');
     await demote(old);
     const calls = Promise.allSettled([
-      locker.tryAcquire('order').then((lease) => lease?.release()),
+      // A new lock also waits for the pause after the change of the server.
+      locker.acquire('order').then((lease) => lease.release()),
       locker.claim('document', { owner: 'ann', ttl: '1m' }),
       held.release(),
     ]);

@@ -5,7 +5,11 @@ import { Locker } from 'nestjs-locked/core';
 import { redisQuorum } from 'nestjs-locked/redis';
 
 const [counter, stop, ...urls] = process.argv.slice(2);
-const locks = new Locker(redisQuorum(urls.map((url) => ({ url }))), { lease: '3s', wait: '60s' });
+const targets = urls.map((url) => ({ url }));
+const onWarning = (message) => {
+  if (!message.includes('Redis has restarted')) console.warn(message);
+};
+const locks = new Locker(redisQuorum(targets, { onWarning }), { lease: '3s', wait: '60s' });
 const tokens = [];
 
 async function increment(lease) {

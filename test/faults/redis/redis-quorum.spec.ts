@@ -9,6 +9,7 @@ import { pollUntil } from '../../support/timing/poll-until.js';
 import { QuorumFixture } from '../../support/fixtures/quorum.fixture.js';
 import { ADMIN, LOCKER, type RedisServer } from '../../support/servers/redis-server.js';
 
+const FREE_FLOOR = 'nestjs-locked:floor{lock:free}';
 const OUTAGES: readonly [string, (server: RedisServer) => Promise<void>][] = [
   ['is down', (server) => server.kill()],
   [
@@ -118,9 +119,18 @@ describe('a quorum of three Redis servers', () => {
         expect(isBusy(await contender.acquire(createContenderRequest()))).toBe(true);
         return (await fixture.getLockValue(lost)) === values[0];
       });
+      await untilContenderUses(lost);
     }
     expect(await hold.release({ used: 1 })).toBe(true);
     await fixture.acquireOrFail(contender);
+
+    /** A server gets no vote during its pause, so the next restart would leave the contender without a majority. */
+    function untilContenderUses(server: 1 | 2 | 3): Promise<void> {
+      return pollUntil('the pause has ended', async () => {
+        await (await fixture.acquireOrFail(contender, { key: 'free' })).release({ used: 1 });
+        return await fixture.server(server).administer(async (admin) => (await admin.exists(FREE_FLOOR)) === 1);
+      });
+    }
 
     function createContenderRequest() {
       const { signal } = new AbortController();

@@ -79,6 +79,7 @@ describe('a cluster', () => {
     await last.administer((admin) => admin.config('SET', 'maxmemory-policy', 'allkeys-lru'));
     await last.administer((admin) => admin.config('SET', 'maxmemory', '100mb'));
     expect(await getStartupError({ url: cluster.url }, warnings)).toBeUndefined();
+    await last.administer((admin) => admin.config('SET', 'maxmemory', '0'));
     expect(warnings).toEqual([expect.stringContaining('allkeys-lru')]);
   });
 
