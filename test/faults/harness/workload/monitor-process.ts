@@ -56,6 +56,7 @@ export function monitorProcess(recorder: Recorder): void {
   };
   process.on('unhandledRejection', recordError).on('uncaughtException', recordError);
   process.on('warning', (warning) => {
-    if (warning.name !== 'ExperimentalWarning') recordError(warning);
+    const isPause = 'id' in warning && warning.id === 'redis-restarted';
+    if (warning.name !== 'ExperimentalWarning' && !isPause) recordError(warning);
   });
 }
