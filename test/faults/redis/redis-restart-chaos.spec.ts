@@ -18,16 +18,21 @@ import { pollUntil } from '../../support/timing/poll-until.js';
 const SCRIPT = 'test/faults/redis/restart-chaos.child.mjs';
 const STOCK = { appendonly: 'no' };
 const PROCESSES = 3;
-const COUNTERS = ['a', 'b', 'c'];
+const COUNTERS = ['a', 'b', 'c', 'd'];
+/** One key on each master of the cluster. Their sections outlast a restart, and the 2 s for which a node then refuses requests. */
+const SLOW = { keys: ['a', 'b'], workMs: 6_000 };
 const POOL = { key: 'pool', permits: 2 };
 /** Each round has every kind of restart once. */
 const ROUNDS = IS_FULL_RUN ? 2 : 1;
 /** The subscriber of an ioredis Cluster closes one socket repeatedly while its node is down. */
 const DRIVER_WARNING = /^.*11 close listeners added to \[Socket\].*\n(\(Use .*\n)?/gm;
 
-interface Section {
+interface Start {
   readonly key: string;
   readonly start: number;
+}
+
+interface Section extends Start {
   readonly end: number;
   readonly token: string;
 }
@@ -95,22 +100,24 @@ async function runChaos(script: string, { servers, urls }: Deployment) {
 
   // A quorum has no permits.
   const locks = [...COUNTERS.map((key) => ({ key })), ...(urls.length === 1 ? [POOL] : [])];
-  // Some sections outlast a restart, and the 2 s for which a cluster then refuses requests.
-  const createWorkTimes = () => Array.from({ length: 16 }, () => Math.round(random() < 0.2 ? 6_000 * random() : 50));
+  const createWorkTimes = (key: string) =>
+    SLOW.keys.includes(key)
+      ? [SLOW.workMs]
+      : Array.from({ length: 16 }, () => Math.round(random() < 0.2 ? 2_000 * random() : 50));
   // Each process of a quorum is cut off from another server, so its locks have a bare majority.
   const deadLink = await TcpProxy.start(servers[0]!.url);
   deadLink.refuse();
   const children = Array.from({ length: PROCESSES }, (_, index) => {
     const ownUrls = urls.map((url, i) => (urls.length > 1 && i === index ? deadLink.url : url));
-    const plans = locks.map((lock) => ({ ...lock, workTimes: createWorkTimes() }));
-    return new Child<Section>(script, [JSON.stringify({ urls: ownUrls, folder, plans })], { silent: true });
+    const plans = locks.map((lock) => ({ ...lock, workTimes: createWorkTimes(lock.key) }));
+    return new Child<Start | Section>(script, [JSON.stringify({ urls: ownUrls, folder, plans })], { silent: true });
   });
 
-  const getSections = () => children.flatMap(({ messages }) => messages);
+  const getMessages = () => children.flatMap(({ messages }) => messages);
 
   const untilAllKeysWork = (): Promise<void> => {
     const since = Number(process.hrtime.bigint()) / 1e6;
-    const works = ({ key }: { key: string }) => getSections().some((each) => each.key === key && each.start > since);
+    const works = ({ key }: { key: string }) => getMessages().some((each) => each.key === key && each.start > since);
     return pollUntil('every key has a new holder', () => Promise.resolve(locks.every(works)), 60_000);
   };
 
@@ -134,7 +141,7 @@ async function runChaos(script: string, { servers, urls }: Deployment) {
       expect([code, child.output.replace(DRIVER_WARNING, '')]).toEqual([0, '']);
     }
 
-    const sections = getSections();
+    const sections = getMessages().filter((message) => 'end' in message);
     const counts = await Promise.all(COUNTERS.map(async (key) => Number(await readFile(join(folder, key), 'utf8'))));
     return {
       overlaps: countOverlaps(sections),

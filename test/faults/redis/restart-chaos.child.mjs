@@ -17,6 +17,7 @@ const now = () => Number(process.hrtime.bigint()) / 1e6;
 async function runSection(key, permits, workMs, token) {
   const counter = join(folder, key);
   const start = now();
+  process.send({ key, start });
   const count = permits ? 0 : Number(readFileSync(counter, 'utf8'));
   await sleep(workMs);
   // A fixed width needs no truncation, so a reader never finds an empty file.

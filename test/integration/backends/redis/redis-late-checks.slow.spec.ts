@@ -175,6 +175,11 @@ it('refuses a user that may not run INFO, at startup and later, until it may', a
   await expectRefusal(locks, 'redis-info-denied');
   await setInfo('+info');
   await untilGranted(locks);
+
+  // The correction also reveals the server's identity, without which a restart would go unnoticed.
+  await server.restart('kept');
+  await untilGranted(locks);
+  await untilWarned('has restarted');
 });
 
 it('only warns about one late server of a quorum, also after a ping', async () => {
