@@ -79,10 +79,11 @@ export class ServerWatcher {
     await Promise.all(unknown.map((connection) => this.#identify(connection)));
   }
 
-  /** Asks each connected master for its current settings. */
+  /** Identifies each connected master again. Its settings can change, and so can the user's right to read them. */
   async readMasters(): Promise<ServerInfo[]> {
     const connections = [...this.#connections.values()].filter(({ server }) => server && !server.isReadOnlyReplica);
-    return await Promise.all(connections.map(({ client }) => this.#readInfo(client)));
+    await Promise.all(connections.map((connection) => this.#identify(connection)));
+    return connections.flatMap(({ server }) => server ?? []);
   }
 
   /** Resolves to whether all known masters were still running when this method was called. */
