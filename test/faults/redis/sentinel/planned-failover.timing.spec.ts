@@ -156,9 +156,11 @@ describe('a failover', () => {
       await (await fixture.deployment.master()).kill();
       await fixture.switchOver(leader, leader);
       const promotedAt = now();
-      await locker.using('after', () => undefined);
+      // The pause begins when the process reaches the new master.
+      await expect(locker.tryAcquire('after')).rejects.toThrow('Redis has restarted or failed over');
       // The driver waits for up to 400 ms between its attempts. The leader announces the switch after 1 s or more.
       assertInTime('The recovery', periodSince(promotedAt), 700);
+      await locker.using('after', () => undefined);
     }),
     TIMEOUT_MS,
   );
