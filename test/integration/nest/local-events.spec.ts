@@ -69,6 +69,12 @@ class Listener {
     await handle(event);
   }
 
+  @OnEvent('moved')
+  @Locked(() => ['shelf', 'stock'])
+  async onMoved(event: Sold): Promise<void> {
+    await handle(event);
+  }
+
   @OnEvent('forwarded')
   async forward(event: Sold): Promise<unknown> {
     return await getResultOrCode(() => this.onSold(event));
@@ -210,6 +216,18 @@ describe('a handler of local events', () => {
     await publishing;
 
     expect([handled, errors]).toEqual([[1], []]);
+  });
+
+  it('keeps the order of events with a list of keys, one of which is busy', async () => {
+    await start();
+    const lease = await locks().acquire('stock');
+
+    for (const id of range(10)) emitter().emit('moved', new Sold(id));
+    await outlastWait();
+    await lease.release();
+
+    await until(() => handled.length + errors.length >= 10);
+    expect([handled, errors]).toEqual([range(10), []]);
   });
 
   it('does not run if its `permits` function gives an invalid limit', async () => {

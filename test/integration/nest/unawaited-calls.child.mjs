@@ -21,6 +21,17 @@ if (scenario === 'failed script') {
   hasEnded = false;
 }
 
+if (scenario === 'shutdown and a list of keys') {
+  const other = new Locker(memory());
+  let closing;
+  await other.using('k', async () => {
+    void other.using(['k', 'other'], () => 'ran');
+    await setImmediate();
+    closing = other.close();
+  });
+  await closing;
+}
+
 if (scenario === 'shutdown' || scenario === 'loss') {
   const other = new Locker(memory());
   const warned = once(process, 'warning');

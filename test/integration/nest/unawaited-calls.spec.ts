@@ -207,10 +207,13 @@ describe('in a process of its own', () => {
     expect(await run(scenario)).toEqual({ code: 0, output });
   });
 
-  it.each(['shutdown', 'loss'])('the process outlives a waiting call that ends with a %s', async (scenario) => {
-    const output = expect.stringMatching(/Nobody has handled the error .*(shut|lost)[^]*The process lives/);
-    expect(await run(scenario)).toEqual({ code: 0, output });
-  });
+  it.each(['shutdown', 'shutdown and a list of keys', 'loss'])(
+    'the process outlives a waiting call that ends with a %s',
+    async (scenario) => {
+      const output = expect.stringMatching(/Nobody has handled the error .*(shut|lost)[^]*The process lives/);
+      expect(await run(scenario)).toEqual({ code: 0, output });
+    },
+  );
 
   it('a script whose holder has failed with that error lives, but exits with 1', async () => {
     expect(await run('failed script')).toEqual({ code: 1, output: expect.stringContaining('The process lives') });

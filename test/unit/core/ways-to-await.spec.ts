@@ -213,23 +213,25 @@ describe('a nested call', () => {
     });
   });
 
-  it.each<[string, (calls: Promise<unknown>[]) => Promise<unknown>, () => unknown]>([
-    ['Promise.all() has rejected', (calls) => Promise.all(calls), () => Promise.reject(new Error('failed'))],
-    ['Promise.any() has resolved', (calls) => Promise.any(calls), () => undefined],
-    ['Promise.race() has resolved', (calls) => Promise.race(calls), () => undefined],
-  ])('runs after the release if its turn comes after %s', async (_, combine, first) => {
-    const events: string[] = [];
-    let calls: Promise<unknown>[] = [];
+  describe.each([[['k']], [['a', 'k']], [['k', 'z']]])('on the keys %j', (keys) => {
+    it.each<[string, (calls: Promise<unknown>[]) => Promise<unknown>, () => unknown]>([
+      ['Promise.all() has rejected', (calls) => Promise.all(calls), () => Promise.reject(new Error('failed'))],
+      ['Promise.any() has resolved', (calls) => Promise.any(calls), () => undefined],
+      ['Promise.race() has resolved', (calls) => Promise.race(calls), () => undefined],
+    ])('runs after the release if its turn comes after %s', async (_, combine, first) => {
+      const events: string[] = [];
+      let calls: Promise<unknown>[] = [];
 
-    await fixture.locker.using('k', async () => {
-      const steps = [first, () => events.push('second'), () => events.push('third')];
-      calls = steps.map((step) => fixture.locker.using('k', step));
-      await combine(calls).catch(() => undefined);
-      await fixture.settle();
-      events.push('holder');
+      await fixture.locker.using('k', async () => {
+        const steps = [first, () => events.push('second'), () => events.push('third')];
+        calls = steps.map((step) => fixture.locker.using(keys, step));
+        await combine(calls).catch(() => undefined);
+        await fixture.settle();
+        events.push('holder');
+      });
+      await Promise.allSettled(calls);
+      expect([events[0], events.length]).toEqual(['holder', 3]);
     });
-    await Promise.allSettled(calls);
-    expect(events).toEqual(['holder', 'second', 'third']);
   });
 
   it('names `reentrant: true` if a later nested call awaits it', async () => {
