@@ -1,4 +1,4 @@
-import { OPERATION_TIMEOUT_MS } from '../../../../lib/core/contract/deadline.js';
+import { OPERATION_TIMEOUT_MS } from './operation-timeout.js';
 import type { HistoryEvent } from '../history/event.js';
 import type { Claim } from './claims.js';
 import type { Span } from './grant-times.js';

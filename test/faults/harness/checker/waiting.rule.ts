@@ -1,4 +1,4 @@
-import { OPERATION_TIMEOUT_MS } from '../../../../lib/core/contract/deadline.js';
+import { OPERATION_TIMEOUT_MS } from './operation-timeout.js';
 import type { HistoryEvent } from '../history/event.js';
 import type { EventLoopDelays } from './event-loop-delays.js';
 import type { Violation } from './rule.js';
