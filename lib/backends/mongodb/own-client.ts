@@ -38,10 +38,7 @@ export class OwnClient implements MongodbSource {
     connection.silentSince ??= now;
 
     if (connection.hasReplied && now - connection.silentSince > TIMEOUT_SHARES.mongodbSilence * timeoutMs) {
-      this.#replacing ??= this.#replace(connection, timeoutMs).finally(() => (this.#replacing = undefined));
-      await withTimeout(this.#replacing, TIMEOUT_SHARES.mongodbSecondClient * timeoutMs);
-      // After `close()`, there is no current client, and the request fails on the closed one.
-      connection = (this.#current as Connection | undefined) ?? connection;
+      connection = await this.#trySecondClient(connection, timeoutMs);
       connection.silentSince ??= systemClock.mono();
     }
 
@@ -78,6 +75,14 @@ export class OwnClient implements MongodbSource {
     // A client that was closed while it resolved an SRV name still connects, so it must be closed again.
     if (!this.#openClients.has(client)) await client.close();
     return openCollection(client.db(this.database), this.collectionName);
+  }
+
+  /** @returns the connection to use */
+  async #trySecondClient(first: Connection, timeoutMs: number): Promise<Connection> {
+    this.#replacing ??= this.#replace(first, timeoutMs).finally(() => (this.#replacing = undefined));
+    await withTimeout(this.#replacing, TIMEOUT_SHARES.mongodbSecondClient * timeoutMs);
+    // After `close()`, there is no current client, and the request fails on the closed one.
+    return this.#current ?? first;
   }
 
   async #replace(first: Connection, timeoutMs: number): Promise<void> {

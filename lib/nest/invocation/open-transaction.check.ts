@@ -8,7 +8,7 @@
  */
 
 import { isHandedOff } from '../../core/async-context/hand-off.js';
-import { refuseInTransaction } from '../../core/diagnostics/transaction-refusal.js';
+import { refuseInTransaction } from '../../core/call/transaction-refusal.js';
 import type { Locker } from '../../core/locker.js';
 import { getProbe } from '../../core/locker-probe.js';
 import type { LockedMethod } from '../metadata/method.description.js';

@@ -280,7 +280,9 @@ describe('TLS certificates are verified unless the user opts out', () => {
       // Node.js reads its authorities at startup, so this needs a process. The test CA stands in for a public one.
       const runWithPublicCa = ({ url }: SqlServer) => {
         const target = `${url.replace('127.0.0.1', 'localhost')}?sslmode=require`;
-        return runCli(['run', 'order', '--url', target, '--', 'echo', 'done'], { NODE_EXTRA_CA_CERTS: certificates.ca });
+        return runCli(['run', 'order', '--url', target, '--', 'echo', 'done'], {
+          NODE_EXTRA_CA_CERTS: certificates.ca,
+        });
       };
       expect(await runWithPublicCa(mismatched)).toMatchObject({ code: 69, stdout: '' });
       expect(await runWithPublicCa(matching)).toMatchObject({ code: 0, stdout: 'done\n' });

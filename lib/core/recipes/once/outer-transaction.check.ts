@@ -1,6 +1,6 @@
 import { enclosingTransaction } from '../../async-context/enclosing-transaction.js';
 import { isHandedOff } from '../../async-context/hand-off.js';
-import { refuseInTransaction } from '../../diagnostics/transaction-refusal.js';
+import { refuseInTransaction } from '../../call/transaction-refusal.js';
 import type { LockerContext } from '../../lease/context.js';
 import { warnOnce } from '../../warnings/warn.js';
 

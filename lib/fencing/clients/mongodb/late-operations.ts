@@ -11,7 +11,7 @@ import { PendingWork } from '../../../core/util/pending-work.js';
 import { checkInternals } from '../../transaction/client/internals.js';
 import { createLateQueryError } from '../../transaction/transaction.errors.js';
 import type { UnitOfWork } from '../../transaction/scope/unit-of-work.js';
-import { refuseIfStrict } from '../../transaction/scope/query.checks.js';
+import { refuseIfStrict } from '../../transaction/scope/report-mistake.js';
 
 /** One run of a transaction's callback. */
 interface Run {

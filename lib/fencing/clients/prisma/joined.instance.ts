@@ -25,6 +25,7 @@ export function joinInstance(client: object, origin: Origin): void {
   addJoinedInstance(client, origin);
 
   const root = getRoot(client);
+
   // For a constructor with `forwardRef()`, NestJS injects a copy, which has its own `_createPrismaPromise()`.
   for (const owner of [root, client]) {
     const own: unknown = Object.getOwnPropertyDescriptor(owner, '_createPrismaPromise')?.value;

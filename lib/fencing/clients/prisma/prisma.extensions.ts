@@ -8,7 +8,7 @@ import { ContextSlot } from '../../../core/async-context/context-slot.js';
 import { warn } from '../../../core/warnings/warn.js';
 import { intercept } from '../../../core/util/intercept.js';
 import { clientScopes } from '../../transaction/scope/current-transaction.js';
-import { refuseIfStrict } from '../../transaction/scope/query.checks.js';
+import { refuseIfStrict } from '../../transaction/scope/report-mistake.js';
 import { getRoot, getTransaction, type PrismaInternals, type Request } from './prisma.internals.js';
 
 const OWN_TRANSACTION =

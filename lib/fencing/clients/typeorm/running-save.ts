@@ -34,6 +34,7 @@ export async function runAtomically(unit: UnitOfWork, name: string, save: () => 
     return result;
   } catch (cause) {
     const error = createPartialWriteError(name, cause);
+
     const fail = ({ savepoints, isRejected }: Write): void => {
       if (!isRejected) unit.fail(error, savepoints);
     };

@@ -35,7 +35,11 @@ describe('a MongoDB client with timeoutMS', () => {
 
   async function start(applicationClient: MongodbClient): Promise<void> {
     const backend = mongodb({ client: applicationClient });
-    await backend.ping().finally(() => backend.close?.());
+    try {
+      await backend.ping();
+    } finally {
+      await backend.close?.();
+    }
   }
 
   it('is refused if the driver drops the write concern, as 6.11.0 to 6.13.0 do (imitated)', async () => {

@@ -1,7 +1,7 @@
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { intercept, type Method } from '../../../../core/util/intercept.js';
 import type { SqlEngine } from '../../../../sql-common/engine.js';
-import { reportMistake } from '../../../transaction/scope/query.checks.js';
+import { reportMistake } from '../../../transaction/scope/report-mistake.js';
 import { createLateQueryError } from '../../../transaction/transaction.errors.js';
 import type { QueryMonitor } from '../query.monitor.js';
 import { isAtLeast, readIsolation } from './isolation-level.js';

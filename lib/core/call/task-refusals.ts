@@ -8,9 +8,9 @@
  * It does not apply to the error of the whole call, because a script that does not catch that one must exit with 1.
  */
 
-import { enclosingTransaction } from '../../../core/async-context/enclosing-transaction.js';
-import { failIfUnhandled, findWarningError, warnIfUnhandled } from '../../../core/call/unhandled-error.js';
-import { LockUsageError } from '../../../core/contract/errors.js';
+import { enclosingTransaction } from '../async-context/enclosing-transaction.js';
+import { failIfUnhandled, findWarningError, warnIfUnhandled } from './unhandled-error.js';
+import { LockUsageError } from '../contract/errors.js';
 
 /** Call this with a refusal that the calling code is about to get. Any other error is left alone. */
 export function toTaskRefusal<E>(error: E): E {

@@ -8,7 +8,7 @@
  */
 
 import { enclosingTransaction } from '../async-context/enclosing-transaction.js';
-import { failIfUnhandled, warnIfUnhandled } from '../call/unhandled-error.js';
+import { failIfUnhandled, warnIfUnhandled } from './unhandled-error.js';
 import type { LockerContext } from '../lease/context.js';
 import type { WarningId } from '../warnings/warning-catalogue.js';
 

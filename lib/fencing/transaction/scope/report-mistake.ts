@@ -1,0 +1,43 @@
+import { LockUsageError } from '../../../core/contract/errors.js';
+import type { StrictMode } from '../../../core/diagnostics/strict-mode.js';
+import { type WarningId, WARNINGS } from '../../../core/warnings/warning-catalogue.js';
+
+/** The part of `UnitOfWork` that a report needs. */
+interface Unit {
+  readonly call: { readonly method?: string | undefined };
+  readonly isBatch: boolean;
+  readonly strict: StrictMode | undefined;
+  fail<E>(error: E): E;
+  warn(id: WarningId, problem: string): void;
+}
+
+const refusedUnits = new WeakSet<Unit>();
+
+/** @param problem The rest of a sentence whose subject is the method. */
+export function reportMistake(unit: Unit, id: WarningId, problem: string): void {
+  refuseIfStrict(unit, id, `${unit.call.method ?? 'A callback of fencedTransaction()'} ${problem}`);
+  unit.warn(id, problem);
+}
+
+/**
+ * A method with `batch` is always strict about an unsafe mistake.
+ *
+ * @throws LockUsageError if the mistake is refused. The transaction then cannot commit.
+ */
+export function refuseIfStrict(unit: Unit | undefined, id: WarningId, message: string): void {
+  if (unit?.isBatch && WARNINGS[id] === 'error') {
+    throw unit.fail(
+      new LockUsageError(`${message} With \`batch\`, this is always refused, because the method may run again.`),
+    );
+  }
+
+  unit?.strict?.check(id, message, (error) => {
+    refusedUnits.add(unit);
+    unit.fail(error);
+  });
+}
+
+/** Whether `strict` has refused something in this unit. */
+export function hasRefusedMistake(unit: Unit): boolean {
+  return refusedUnits.has(unit);
+}
