@@ -50,6 +50,8 @@ const OWN_OBJECTS: readonly string[] = [
 const WITHOUT_HELPER: readonly string[] = ['forward-ref metatype', 'async-trace prepareStackTrace'];
 /** The calls in wrappers that need no further arguments. */
 const OWN_CALLS: readonly string[] = [
+  // The callbacks are all arguments.
+  'core/lease/lazy-result.ts: start(...callbacks)',
   // The stream is created from all arguments.
   'fencing/clients/typeorm/deadlock.guard.ts: send(unsent)',
   // These send a statement of this package.

@@ -1,6 +1,8 @@
 // Writes on a registered client that does not join its fenced transactions.
 import type { EntityManager } from '@mikro-orm/postgresql';
 import type { Propagation, TransactionHost } from '@nestjs-cls/transactional';
+import { drizzle } from 'drizzle-orm/node-postgres';
+import type { PostgresJsDatabase } from 'drizzle-orm/postgres-js';
 import type { Knex } from 'knex';
 import type { Kysely } from 'kysely';
 import type { Pool as MysqlPool } from 'mysql2/promise';
@@ -142,6 +144,24 @@ describe('on PostgreSQL', () => {
   describeClient('Knex', bank, 'currentTransaction(knex)');
   describeClient('Sequelize', bank, '{ transaction: null }');
   for (const name of mikroOrms) describeClient(name, bank, 'without fork()');
+
+  describe.each<[string, (injected: never) => PromiseLike<unknown>]>([
+    ['Knex', (knex: Knex) => knex('accounts').where({ id: 1 }).update({ balance: 0 })],
+    ['postgres.js', (sql: Sql) => sql`UPDATE accounts SET balance = 0 WHERE id = 1`],
+    ['Drizzle and postgres.js', (db: PostgresJsDatabase) => db.execute(WRITE)],
+    ['Drizzle and a joined pool', (pool: Pool) => drizzle({ client: pool }).execute(WRITE)],
+  ])('a lazy query of %s that detached() returns', (name, build) => {
+    const { run } = useClient(name, bank);
+
+    it('is stored, unlike a write in its then()', async () => {
+      const call = run(async () => {
+        await detached(() => build(client.transactions.client as never)).then(() => client.write(2, 0));
+        throw DECLINED;
+      });
+      await expect(call).rejects.toBe(DECLINED);
+      expect([await bank.balances(), warnings]).toEqual([WRITTEN, []]);
+    });
+  });
 
   describe('a pool of pg', () => {
     const { run, expectRefused } = useClient('the plain driver', bank);

@@ -41,6 +41,12 @@ describe.each(VERSIONS)('joined Prisma %i', (version, folder) => {
       expect(await bank.balances()).toEqual([101, 0, 101]);
     });
 
+    it('can be part of a $transaction([...]) if detached() has returned it', async () => {
+      await prisma.$transaction([detached(() => add(prisma, 1)), add(prisma, 2)]);
+      await rollBack(prisma, () => prisma.$transaction([detached(() => add(prisma, 3)), add(prisma, 1)]));
+      expect(await bank.balances()).toEqual([101, 101, 101]);
+    });
+
     it('is rolled back if another async context awaits it', async () => {
       await rollBack(prisma, () => {
         const query = add(prisma);
