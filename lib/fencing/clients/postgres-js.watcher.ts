@@ -4,10 +4,12 @@
  * savepoint, gives its queries a `handler` of its own, and all handlers of a pool have the same `options`.
  */
 
+import { bindSlots } from '../../core/async-context/context-slot.js';
 import { getCaller, runWithoutCaller } from '../../core/async-context/current-caller.js';
 import { addInterceptor, intercept, type Method } from '../../core/util/intercept.js';
 import { checkInternals } from '../transaction/client/internals.js';
 import { UnitOfWork } from '../transaction/scope/unit-of-work.js';
+import { toQueryError } from '../transaction/statements/doomed-query.js';
 import type { StatementMonitor } from '../transaction/statements/statement.monitor.js';
 import { tolerateLateQuery } from './late-query.js';
 import { checkOutsideWrite, guardSource } from './outside-write.check.js';
@@ -98,10 +100,11 @@ function checkQuery(args: unknown[], handle: Method, self: unknown): unknown {
 
 function watchRejection(query: Query): void {
   const unit = UnitOfWork.current();
+  const toOwnError = bindSlots(toQueryError);
 
   intercept(query, 'reject', ([error, ...rest], reject) => {
     tolerateLateQuery(unit, error, LATE_QUERY);
-    return reject(error, ...rest);
+    return reject(toOwnError(error), ...rest);
   });
 }
 

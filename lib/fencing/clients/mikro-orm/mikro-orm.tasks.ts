@@ -7,6 +7,7 @@ import { intercept, type Method } from '../../../core/util/intercept.js';
 import { getFields } from '../../check/result-rows.js';
 import type { Methods } from '../../transaction/client/transaction-client.js';
 import { UnitOfWork } from '../../transaction/scope/unit-of-work.js';
+import { IN_FAILED_TRANSACTION, toQueryError } from '../../transaction/statements/doomed-query.js';
 import { watchLateQuery } from '../late-query.js';
 
 /** The message of Knex, which MikroORM 6 uses. */
@@ -23,6 +24,8 @@ export function watchTasks(driver: Methods<'getConnection', object>): void {
 /** MikroORM would replace a refusal with a copy, which no longer counts as one. */
 function keepRefusal(args: unknown[], convert: Method): unknown {
   const [error] = args;
+  // The application expects MikroORM's own class for an error of the server.
+  if (getFields(error)['code'] === IN_FAILED_TRANSACTION) return toQueryError(convert(...args));
   return error instanceof LockUsageError || findWarningError(error) ? error : convert(...args);
 }
 

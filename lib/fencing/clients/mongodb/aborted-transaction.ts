@@ -1,9 +1,8 @@
 import type { ClientSession } from 'mongodb';
 import { LockUsageError } from '../../../core/contract/errors.js';
 import { intercept, type Interceptor, type Method } from '../../../core/util/intercept.js';
-import { hasSessionCommitted, isLateTask, trackEnding } from './late-operations.js';
+import { hasSessionCommitted, isLateTask, NO_SUCH_TRANSACTION, trackEnding } from './late-operations.js';
 
-const NO_SUCH_TRANSACTION = 251;
 /** A failover also aborts a transaction, but not this often. The driver's own limit is two minutes. */
 const MAX_ABORTED_RUNS = 10;
 

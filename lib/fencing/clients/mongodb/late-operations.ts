@@ -9,6 +9,7 @@ import { warnAtCallSite } from '../../check/warn-at-call-site.js';
 import { addInterceptor } from '../../../core/util/intercept.js';
 import { PendingWork } from '../../../core/util/pending-work.js';
 import { checkInternals } from '../../transaction/client/internals.js';
+import { toDoomedQueryError } from '../../transaction/statements/doomed-query.js';
 import { createLateQueryError } from '../../transaction/transaction.errors.js';
 import type { UnitOfWork } from '../../transaction/scope/unit-of-work.js';
 import { refuseIfStrict } from '../../transaction/scope/report-mistake.js';
@@ -31,9 +32,10 @@ interface Run {
   hasCommitted: boolean;
 }
 
-const DISCARDED_WRITE =
-  'failed while one of its writes was still running, so that write was rolled back too. If it must be stored, as an audit ' +
-  'entry must, start it in detached() without the session. With Mongoose, pass `session: null`.';
+/** The server's code for an operation in a transaction that it has aborted. */
+export const NO_SUCH_TRANSACTION = 251;
+
+const KEEP_WRITE = 'start it in detached() without the session. With Mongoose, pass `session: null`.';
 
 const runs = new ContextSlot<readonly Run[]>();
 const latestRuns = new WeakMap<ClientSession, Run>();
@@ -69,7 +71,7 @@ export function startRun(
       return await runs.run([...enclosing, run], work);
     } catch (error) {
       run.hasFailed = true;
-      if (run.writeCount > 0 && isApplicationError(error)) unit.warn('fencing-unawaited-write', DISCARDED_WRITE);
+      if (run.writeCount > 0 && isApplicationError(error)) unit.warnAboutDiscardedWrite(KEEP_WRITE);
       throw error;
     } finally {
       while (run.endings.size > 0) await Promise.allSettled(run.endings);
@@ -99,6 +101,8 @@ export async function sendInSession(session: unknown, isWrite: boolean, send: ()
 
   try {
     return await send();
+  } catch (error) {
+    throw getFields(error)['code'] === NO_SUCH_TRANSACTION ? toDoomedQueryError(error) : error;
   } finally {
     if (isWrite) run.writeCount--;
     run.operations.end();

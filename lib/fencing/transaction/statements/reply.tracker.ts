@@ -1,8 +1,10 @@
 import timers from 'node:timers';
 import { isPromise } from 'node:util/types';
 import type { StatementEvidence } from '../commit/commit-decision.js';
+import { bindSlots } from '../../../core/async-context/context-slot.js';
 import type { Method } from '../../../core/util/intercept.js';
 import { PendingWork } from '../../../core/util/pending-work.js';
+import { toQueryError } from './doomed-query.js';
 import { isLoneQuery } from './transaction-control.js';
 
 /** Read once, because a commit must not wait for the fake timers of an application's test. */
@@ -30,9 +32,13 @@ export class ReplyTracker {
     const callback = args.at(-1);
 
     if (typeof callback === 'function') {
+      // The callback runs in the async context of the socket.
+      const onError = bindSlots(toQueryError);
+
       const apply = (target: Method, self: unknown, reply: unknown[]): unknown => {
         this.inFlight.end();
-        if (!reply[0]) this.#confirm(sql);
+        if (reply[0]) onError(reply[0]);
+        else this.#confirm(sql);
         return Reflect.apply(target, self, reply);
       };
 
@@ -52,7 +58,7 @@ export class ReplyTracker {
       },
       (error: unknown) => {
         this.inFlight.end();
-        throw error;
+        throw toQueryError(error);
       },
     );
   }

@@ -16,7 +16,7 @@ const locker = new Locker(memory({ singleProcess: true }));
 const warnings = new Set();
 process.on('warning', ({ id }) => warnings.add(id));
 
-async function failBeside(method, task) {
+async function failBeside(method, task, prepare) {
   let onEnd;
   const ended = new Promise((resolve) => (onEnd = resolve));
   const log = async () => {
@@ -30,8 +30,11 @@ async function failBeside(method, task) {
   };
 
   const call = locker.using('user', { method }, (lease) =>
-    fencedTransaction(mongooseTransactions(connection), lease, async () => {
+    fencedTransaction(mongooseTransactions(connection), lease, async (session) => {
+      if (prepare) await prepare(session);
       void log();
+      // The write then reaches the server before the abort.
+      if (prepare) await ended;
       throw new Error('unauthorized');
     }),
   );
@@ -40,6 +43,11 @@ async function failBeside(method, task) {
   await setImmediate();
   console.log(`${method}: ${[...outcomes, ...warnings].join(', ')}`);
   warnings.clear();
+}
+
+async function catchDuplicateKey(session) {
+  const [{ _id }] = await Audit.create([ENTRY], { session });
+  await Audit.create([{ _id }], { session }).catch(String);
 }
 
 const readWithCursor = () => Audit.find().cursor().next();
@@ -52,6 +60,7 @@ await failBeside('updateOne()', () => Audit.updateOne({}, ENTRY, { upsert: true 
 await failBeside('a read and a write', () => Audit.findOne().then(() => Audit.create(ENTRY)));
 await failBeside('a cursor and a write', () => readWithCursor().then(() => Audit.create(ENTRY)));
 await failBeside('an inner transaction', () => connection.transaction((session) => Audit.create([ENTRY], { session })));
+await failBeside('after a duplicate key', () => Audit.create(ENTRY), catchDuplicateKey);
 
 console.log(`stored: ${await Audit.countDocuments()}`);
 await Promise.all([locker.close(), connection.close()]);

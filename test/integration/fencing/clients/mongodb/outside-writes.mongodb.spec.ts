@@ -134,6 +134,13 @@ describe('a method on a Mongoose connection', () => {
     expect(warnings).toEqual([]);
   });
 
+  it.each(MODEL_WRITES)('stores %s that detached() returns, although it rolls back', async (_, write) => {
+    const context = await start();
+    await context.decline(() => detached(() => write(context, {})));
+    expect(await readStock()).not.toEqual(UNCHANGED);
+    expect(warnings).toEqual([]);
+  });
+
   it('does not extend the `session: null` of a document to the writes of its hooks', async () => {
     const { connection, Stock, shop } = await start();
     const schema = new Schema({}).pre('save', async () => {
@@ -247,6 +254,7 @@ describe('a method on a Mongoose connection', () => {
         `a read and a write: ${refused}`,
         `a cursor and a write: ${refused}`,
         `an inner transaction: ${refused}`,
+        'after a duplicate key: unauthorized, rejected, fencing-call-failed',
         'stored: 0',
       ]);
       expect(code).toBe(0);

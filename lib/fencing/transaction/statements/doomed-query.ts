@@ -8,8 +8,9 @@
  * awaits it (see task-refusals.ts).
  */
 
-import { enclosingTransaction } from '../../core/async-context/enclosing-transaction.js';
-import { warnIfUnhandled } from '../../core/call/unhandled-error.js';
+import { enclosingTransaction } from '../../../core/async-context/enclosing-transaction.js';
+import { warnIfUnhandled } from '../../../core/call/unhandled-error.js';
+import { getFields } from '../../check/result-rows.js';
 
 /** PostgreSQL's code for a statement in an aborted transaction. */
 export const IN_FAILED_TRANSACTION = '25P02';
@@ -22,6 +23,11 @@ const MESSAGE =
 export function toDoomedQueryError(error: unknown): unknown {
   if (!enclosingTransaction.getStore()) return error;
   return warnIfUnhandled(error as Error, { id: 'fencing-call-failed', message: MESSAGE });
+}
+
+/** Like {@link toDoomedQueryError}, but only if PostgreSQL has rejected the query for an aborted transaction. */
+export function toQueryError(error: unknown): unknown {
+  return getFields(error)['code'] === IN_FAILED_TRANSACTION ? toDoomedQueryError(error) : error;
 }
 
 /** Returns an equal error for a later query. The call may fail with the original, which must end a script. */
