@@ -1,4 +1,7 @@
 // What holders and callers see when Redis comes back without their locks. The tests mostly wait, so they run concurrently.
+import { connect } from 'node:net';
+import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { jest } from '@jest/globals';
 import { postponeWhenBusy } from 'nestjs-locked';
 import { type Hold, type Lease, type LockBackend, Locker } from 'nestjs-locked/core';
@@ -14,6 +17,7 @@ import { untilLost } from '../../support/until-lost.js';
 jest.setTimeout(90_000);
 
 const STOCK = { appendonly: 'no' };
+const REPLICATED = { ...STOCK, masterauth: ADMIN.password, 'repl-diskless-sync-delay': '0' };
 const LONG_LEASE = { lease: '10m' } as const;
 const PAUSE_MS = 10_000;
 const SHORT_PAUSE_MS = 1_000;
@@ -35,6 +39,13 @@ class Setup {
     const proxy = await TcpProxy.start(url);
     this.cleanups.push(() => proxy.close());
     return proxy;
+  }
+
+  async replica(master: { host: string; port: number }): Promise<RedisServer> {
+    const replica = await this.server({ ...REPLICATED, replicaof: `${master.host} ${master.port}` });
+    const isLinked = () => replica.administer(async (admin) => (await admin.info()).includes('master_link_status:up'));
+    await pollUntil('the replica is linked', isLinked);
+    return replica;
   }
 
   /** Returns a Locker that has reached its server. */
@@ -69,6 +80,34 @@ async function expectRestored(server: RedisServer, lease: Lease): Promise<void> 
     async () => lease.state === 'lost' || ((await isStored()) && lease.state === 'held'),
   );
   expect(lease.state).toBe('held');
+}
+
+/** Until a holder's ping has been answered, its lock can be restored for only 1 s. A second ping shows that answer. */
+async function untilPinged({ host, port }: RedisServer): Promise<void> {
+  // The driver's monitor() fails if a command arrives together with its reply.
+  const socket = connect(port, host);
+  const sources = new Set<string>();
+
+  try {
+    socket.write(`AUTH ${ADMIN.password}\r\nMONITOR\r\n`);
+
+    for await (const line of createInterface({ input: socket })) {
+      const [, source] = /\[(.*)\] "info" "replication"/.exec(line) ?? [];
+      if (source === undefined) continue;
+      if (sources.has(source)) return;
+      sources.add(source);
+    }
+
+    throw new Error('The server has closed the connection.');
+  } finally {
+    socket.destroy();
+  }
+}
+
+async function expectLost(server: RedisServer, lease: Lease): Promise<void> {
+  const isStored = async () => (await readLock(server, lease.key)) !== null && lease.state === 'held';
+  await pollUntil('the lease is lost or restored', async () => lease.state === 'lost' || (await isStored()));
+  expect(lease.signal.reason).toMatchObject(TAKEN);
 }
 
 /** Resolves with the first refusal that the pause causes. Until the process has reconnected, the errors differ. */
@@ -172,11 +211,28 @@ describe('a restart without the data', () => {
   );
 
   it.concurrent(
+    'keeps a holder between two renewals, although the server had a replica',
+    withSetup(async (setup) => {
+      const [master, successor] = [await setup.server(REPLICATED), await setup.server()];
+      await setup.replica(master);
+      const network = await setup.proxy(master);
+      const lease = await (await setup.locker(network)).acquire('key');
+      // The grant is then too old for a restore, and no renewal is due.
+      await sleep(SHORT_PAUSE_MS + 200);
+
+      network.retarget(successor.url);
+      network.cut();
+      await expectRestored(successor, lease);
+    }),
+  );
+
+  it.concurrent(
     'is noticed without the ready check',
     withSetup(async (setup) => {
       const server = await setup.server();
       const locker = await setup.locker(redis({ url: server.url, connection: { enableReadyCheck: false } }));
       const lease = await locker.acquire('key', LONG_LEASE);
+      await untilPinged(server);
       await server.restart('lost');
       await expectRestored(server, lease);
       await expectPause(locker);
@@ -190,6 +246,7 @@ describe('a restart without the data', () => {
       const options = { ...LONG_LEASE, permits: 2 };
       const holders = [await setup.locker(server), await setup.locker(server)];
       const leases = await Promise.all(holders.map((holder) => holder.acquire('key', options)));
+      await untilPinged(server);
 
       await server.restart('lost');
       const newcomer = await setup.locker(server);
@@ -206,6 +263,7 @@ describe('a restart without the data', () => {
       const locker = await setup.locker(server);
       await locker.using('key', LONG_LEASE, () => server.administer((admin) => admin.save()));
       const lease = await locker.acquire('key', LONG_LEASE);
+      await untilPinged(server);
       await server.restart('kept');
       await expectRestored(server, lease);
     }),
@@ -242,21 +300,23 @@ describe('the pause is short', () => {
     }),
   );
 
-  it.concurrent(
-    'after a Sentinel has replaced a dead master',
-    withSetup(async (setup) => {
-      const sentinel = await RedisSentinel.start();
-      setup.cleanups.push(() => sentinel.stop());
-      for (const server of sentinel.servers)
-        await server.administer((admin) => admin.config('SET', 'appendonly', 'no'));
-      const locker = await setup.locker(sentinel);
-
-      await (await sentinel.master()).kill();
-      await Promise.all([sentinel.failOver(), expectShortPause(locker)]);
-    }),
-  );
-
   for (const signal of ['SIGKILL', 'SIGSTOP'] as const) {
+    it.concurrent(
+      `after a Sentinel has replaced a master that got ${signal}`,
+      withSetup(async (setup) => {
+        const sentinel = await RedisSentinel.start();
+        setup.cleanups.push(() => sentinel.stop());
+        for (const server of sentinel.servers)
+          await server.administer((admin) => admin.config('SET', 'appendonly', 'no'));
+        const locker = await setup.locker(sentinel);
+
+        const master = await sentinel.master();
+        if (signal === 'SIGKILL') await master.kill();
+        else master.signal(signal);
+        await Promise.all([sentinel.failOver(signal), expectShortPause(locker)]);
+      }),
+    );
+
     it.concurrent(
       `after a cluster has replaced a master that got ${signal}`,
       withSetup(async (setup) => {
@@ -278,13 +338,9 @@ describe('the pause is short', () => {
   it.concurrent(
     'after a replica has taken over, which gets the lock that it has missed',
     withSetup(async (setup) => {
-      const config = { ...STOCK, masterauth: ADMIN.password, 'repl-diskless-sync-delay': '0' };
-      const master = await setup.server(config);
+      const master = await setup.server(REPLICATED);
       const network = await setup.proxy(master);
-      const replica = await setup.server({ ...config, replicaof: `${master.host} ${master.port}` });
-      const isLinked = () =>
-        replica.administer(async (admin) => (await admin.info()).includes('master_link_status:up'));
-      await pollUntil('the replica is linked', isLinked);
+      const replica = await setup.replica(master);
       const locker = await setup.locker(network);
       await replica.administer((admin) => admin.replicaof('NO', 'ONE'));
 
@@ -305,6 +361,7 @@ describe('a lock is not restored', () => {
         const server = await setup.server();
         const network = await setup.proxy(server);
         const lease = await (await setup.locker(network)).acquire('key', { ...LONG_LEASE, ...options });
+        await untilPinged(server);
 
         network.refuse();
         await server.restart('lost');
@@ -316,6 +373,63 @@ describe('a lock is not restored', () => {
     );
   }
 
+  for (const options of [{}, { permits: 1 }, { mode: 'shared' as const }]) {
+    for (const order of ['before', 'after']) {
+      it.concurrent(
+        `if the old master granted it ${order} the promoted replica granted the key, with ${JSON.stringify(options)}`,
+        withSetup(async (setup) => {
+          const master = await setup.server(REPLICATED);
+          const [network, replica] = [await setup.proxy(master), await setup.replica(master)];
+          const holder = await setup.locker(network);
+          await replica.administer((admin) => admin.replicaof('NO', 'ONE'));
+          const other = await setup.locker(replica);
+
+          const acquire = () => holder.acquire('key', { lease: '6s', ...options });
+          const earlyLease = order === 'before' ? await acquire() : undefined;
+          const lease = await other.using('key', async () => earlyLease ?? (await acquire()));
+          // The holder moves right after a renewal, so that its last contact is young.
+          let previousTtl = Infinity;
+          await pollUntil('the holder has renewed', async () => {
+            const ttl = await master.administer((admin) => admin.pttl('lock:key'));
+            const hasRisen = ttl > previousTtl;
+            previousTtl = ttl;
+            return hasRisen;
+          });
+          network.retarget(replica.url);
+          network.cut();
+          await expectLost(replica, lease);
+        }),
+      );
+    }
+  }
+
+  for (const order of ['before', 'after']) {
+    it.concurrent(
+      `after an unseen failover to a replica that lost its link, and had attached ${order} the holder connected`,
+      withSetup(async (setup) => {
+        const master = await setup.server(REPLICATED);
+        const [network, otherNetwork] = [await setup.proxy(master), await setup.proxy(master)];
+        const other = await setup.locker(otherNetwork);
+        const earlyHolder = order === 'after' ? await setup.locker(network) : undefined;
+        const replica = await setup.replica(master);
+        await replica.administer((admin) => admin.replicaof('NO', 'ONE'));
+        const lease = await (earlyHolder ?? (await setup.locker(network))).acquire('key', LONG_LEASE);
+        // This gives the holder time for a ping.
+        await expect(other.acquire('key', { wait: '1s' })).rejects.toMatchObject({ code: 'LOCK_TIMEOUT' });
+
+        network.refuse();
+        network.cut();
+        otherNetwork.retarget(replica.url);
+        otherNetwork.cut();
+        await expectShortPause(other, 'key');
+        const successor = await setup.server();
+        network.retarget(successor.url);
+        await network.heal();
+        await expectLost(successor, lease);
+      }),
+    );
+  }
+
   it.concurrent(
     'after a second restart has erased the trace of another holder',
     withSetup(async (setup) => {
@@ -323,6 +437,7 @@ describe('a lock is not restored', () => {
       const network = await setup.proxy(server);
       const other = await setup.locker(server);
       const lease = await (await setup.locker(network)).acquire('key', LONG_LEASE);
+      await untilPinged(server);
 
       network.refuse();
       await server.restart('lost');
@@ -348,6 +463,20 @@ describe('a lock is not restored', () => {
   );
 
   it.concurrent(
+    'after it was deleted, which its holder notices long before the next renewal',
+    withSetup(async (setup) => {
+      const server = await setup.server();
+      const [holder, other] = [await setup.locker(server), await setup.locker(server)];
+      const lease = await holder.acquire('key', LONG_LEASE);
+      await server.administer((admin) => admin.flushdb());
+      await other.using('key', () => undefined);
+      // No renewal is due for minutes. A restart before it would erase the trace of the other holder.
+      await pollUntil('the holder is told', () => Promise.resolve(lease.state === 'lost'));
+      expect(lease.signal.reason).toMatchObject(TAKEN);
+    }),
+  );
+
+  it.concurrent(
     'after it was released or revoked',
     withSetup(async (setup) => {
       const server = await setup.server();
@@ -358,6 +487,7 @@ describe('a lock is not restored', () => {
       ];
       const witness = await locker.acquire('witness', LONG_LEASE);
       await locker.revoke('key', { token: revoked.token, reason: 'test' });
+      await untilPinged(server);
 
       await server.kill();
       await released.release().catch(() => undefined);
@@ -406,6 +536,7 @@ describe('one server of several', () => {
       network.refuse();
       const slowNetwork = await setup.proxy(restarted);
       const lease = await (await connect([servers[0], slowNetwork, network])).acquire('key', LONG_LEASE);
+      await untilPinged(restarted);
 
       slowNetwork.refuse();
       await restarted.restart('lost');
@@ -425,6 +556,7 @@ describe('one server of several', () => {
       const [holder, other] = [await setup.locker(cluster), await setup.locker(cluster)];
       const owner = await cluster.getSlotOwner(await cluster.getSlot('lock:key'));
       const lease = await holder.acquire('key', LONG_LEASE);
+      await untilPinged(owner);
 
       // The node keeps its place in the cluster, and has no persistence.
       await owner.restart('kept');

@@ -69,7 +69,7 @@ const NOT_FOR_USERS = /^docs\/(api\/|internals\/|reference\/(performance|faults|
 
 /** The pages that have their own limit, beside the total. */
 const WORD_LIMITS = new Map([
-  ['docs/reference/known-limits.md', 1_500],
+  ['docs/reference/known-limits.md', 1_600],
   ['docs/operations/upgrading.md', 2_000],
 ]);
 

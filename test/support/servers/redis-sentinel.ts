@@ -74,12 +74,13 @@ export class RedisSentinel {
   }
 
   /**
-   * Kills the master, and resolves when all Sentinels report a new one. The killed server becomes a replica when it is
-   * restarted. Call `untilReady()` before a second failover.
+   * Kills or stops the master, and resolves when all Sentinels report a new one. A killed server becomes a replica when it
+   * is restarted. Call `untilReady()` before a second failover.
    */
-  async failOver(): Promise<{ killed: RedisServer; master: RedisServer }> {
+  async failOver(signal: 'SIGKILL' | 'SIGSTOP' = 'SIGKILL'): Promise<{ killed: RedisServer; master: RedisServer }> {
     const killed = await this.master();
-    await killed.kill();
+    if (signal === 'SIGKILL') await killed.kill();
+    else killed.signal(signal);
     await Promise.all(this.sentinels.map((sentinel, i) => sentinel.setDownAfter(MASTER_NAME, DOWN_AFTER_MS[i]!)));
     await pollUntil('the Sentinels report another master', async () => (await this.master()) !== killed);
     await Promise.all(this.sentinels.map((sentinel) => sentinel.setDownAfter(MASTER_NAME, DEFAULT_DOWN_AFTER_MS)));

@@ -2,25 +2,25 @@
  * The part of the lock script that writes a lock again after the server has lost it. `recovery/restart-recovery.ts` says
  * when a holder may ask for that. This operation adds the evidence that only the server has.
  *
- * Every grant raises the floor to the server's clock, and the floor outlives the lock. So if the floor is older than the
- * holder's last contact with the previous server, this server has granted the key to nobody. Whatever else the key contains
- * then comes from a snapshot, or has been restored by another shared holder.
+ * Every grant raises the floor to the server's clock, and the floor outlives the lock. So if the floor is older than this
+ * server's start and the holder's last contact with the previous server, this server has granted the key to nobody. Whatever
+ * else the key contains then comes from a snapshot, or has been restored by another shared holder.
  *
- * The time of that contact is given in two ways, and the earlier one counts. Its age does not depend on the clocks of the two
- * servers, and its token does not depend on the delay of this request.
+ * The holder gives that time as an age, which does not depend on the clocks of the two servers. The floor must also be below
+ * the holder's token, which does not depend on the delay of this request.
  */
 export const RESTORE_OPERATION = `
 -- Restores an exclusive lock, a shared lock or a permit, or renews it if it is there.
--- Arguments: lock value, lease in ms, age of the last contact in microseconds, lowest token of a conflicting grant
+-- Arguments: lock value, lease in ms, time in microseconds for which the key must have had no other grant
 -- Result:    '1', or '0' if the key may have had another holder
-function operations.restore(k, held_value, lease_ms, contact_age_us, conflicting_token)
+function operations.restore(k, held_value, lease_ms, unused_for_us)
   local first, count, owner = string.match(held_value, VALUE_PATTERN)
   local renew = is_shared_owner(owner) and operations.keep or operations.renew
   if renew(k, held_value, lease_ms) == '1' then return '1' end
 
   read_state(k)
   local own_last_token = first + count - 1
-  local is_floor_old = last_token < math.min(now_us - contact_age_us, tonumber(conflicting_token))
+  local is_floor_old = last_token < math.min(now_us - unused_for_us, tonumber(first))
   if not is_floor_old and last_token ~= own_last_token then return '0' end
 
   -- Only the lock of an earlier holder is replaced. It had ended before this holder's grant.

@@ -5,8 +5,11 @@ import { isCommandDenied, isKeyDenied } from '../client/error.kinds.js';
 import type { RedisClient } from '../client/redis.client.js';
 import { toBackendError } from '../client/redis.errors.js';
 
-const INFO_SOURCE = "return redis.call('info')";
+const INFO_SOURCE = "return redis.call('info', unpack(ARGV))";
 const FORBIDDEN_IN_SCRIPT = /not allowed (from|in) (lua )?script/i;
+
+/** Without a name, INFO returns its default sections. */
+type Section = [] | [name: string];
 
 /** A reason why the server may delete a lock that is held. */
 export interface EvictionRisk {
@@ -36,15 +39,27 @@ export class ServerInfo {
     return this.get('slave_read_only') === '1';
   }
 
+  /** Includes a replica that has lost its link, for which a master keeps its backlog. */
   get hasReplicas(): boolean {
-    return Number(this.get('connected_slaves')) > 0;
+    return Number(this.get('connected_slaves')) > 0 || this.get('repl_backlog_active') === '1';
+  }
+
+  /**
+   * How long the server may have been granting locks. Redis rounds its uptime by up to a second, and does not report when
+   * it was promoted. A server that has just restarted has granted nothing in that second, because of the pause.
+   */
+  get grantingForMs(): number {
+    return 1000 * (Number(this.get('uptime_in_seconds')) + (this.#isPromoted ? 1 : -1));
   }
 
   /** Whether the server has an append-only file or is a promoted replica, and so has nearly all earlier writes. */
   get inheritsWrites(): boolean {
+    return this.#isPromoted || this.get('aof_enabled') === '1';
+  }
+
+  get #isPromoted(): boolean {
     // Since Redis 7, a master that has loaded a snapshot can have a former replication ID too, but it has replicated nothing.
-    const isPromoted = /[^0]/.test(this.get('master_replid2')) && this.get('total_net_repl_input_bytes') !== '0';
-    return isPromoted || this.get('aof_enabled') === '1';
+    return /[^0]/.test(this.get('master_replid2')) && this.get('total_net_repl_input_bytes') !== '0';
   }
 
   get evictionRisk(): EvictionRisk | undefined {
@@ -67,9 +82,9 @@ export class ServerInfo {
 }
 
 /** @throws the driver's error, unless the user's ACL forbids the command */
-export async function readInfo(server: RedisClient): Promise<ServerInfo> {
+export async function readInfo(server: RedisClient, ...section: Section): Promise<ServerInfo> {
   try {
-    return new ServerInfo(String(await server.call('info')));
+    return new ServerInfo(String(await server.call('info', ...section)));
   } catch (error) {
     if (isCommandDenied(error)) return new ServerInfo('', true);
     throw error;
@@ -83,23 +98,27 @@ export async function readInfo(server: RedisClient): Promise<ServerInfo> {
  * @param routingKey returns a key that the user may access. A proxy needs one to route a script
  * @throws the driver's error in an outage
  */
-export async function readInfoSafely(server: RedisClient, routingKey?: () => string): Promise<ServerInfo> {
+export async function readInfoSafely(
+  server: RedisClient,
+  routingKey?: () => string,
+  ...section: Section
+): Promise<ServerInfo> {
   try {
-    if (server.options.enableReadyCheck || !routingKey) return await readInfo(server);
-    return await readInfoInScript(server, routingKey());
+    if (server.options.enableReadyCheck || !routingKey) return await readInfo(server, ...section);
+    return await readInfoInScript(server, routingKey(), section);
   } catch (error) {
     if (isOutage(toBackendError(error))) throw error;
     return new ServerInfo('');
   }
 }
 
-async function readInfoInScript(server: RedisClient, key: string): Promise<ServerInfo> {
+async function readInfoInScript(server: RedisClient, key: string, section: Section): Promise<ServerInfo> {
   try {
-    return new ServerInfo(String(await server.eval(INFO_SOURCE, 1, key)));
+    return new ServerInfo(String(await server.eval(INFO_SOURCE, 1, key, ...section)));
   } catch (error) {
     // A server with an ACL, or one that restricts its scripts, is no twemproxy.
     const isRestricted = isCommandDenied(error) || isKeyDenied(error) || FORBIDDEN_IN_SCRIPT.test(String(error));
-    if (isRestricted) return await readInfo(server);
+    if (isRestricted) return await readInfo(server, ...section);
     throw error;
   }
 }

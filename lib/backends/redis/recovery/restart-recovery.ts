@@ -5,10 +5,13 @@
  * Invariant: a restore succeeds only if nobody else can have held the key since the holder's last contact with a server that
  * had its lock. Otherwise the lease is lost, and the holder is told. The evidence is:
  *
- * - For the current server, the key's token floor, which every grant raises (see `lua/restore.script.ts`).
+ * - For the current server, the key's token floor, which every grant raises (see `lua/restore.script.ts`). A promoted
+ *   replica may have granted the key while the old master still served the holder. Its floors do not show which of the two
+ *   wrote them, so any grant during its uptime prevents the restore.
  * - For a server that came and went unseen, the time. That server started after the last contact, and each process paused when
  *   it found it. So the restore must be answered before the last contact is as old as the pause. That is also why the pause
- *   does not depend on the lease of a request.
+ *   does not depend on the lease of a request. The short pause counts, unless a ping after the grant has found no replica. A
+ *   replica that attaches later copies the lock.
  *
  * Only a lease that is still valid is restored, and only after its server was replaced. A lock that was released or revoked, or
  * that has disappeared from the same server, stays gone.
@@ -35,19 +38,21 @@ import { type Replacement, ServerWatcher } from './server-watcher.js';
 /** The default lease. Shorter leases end within it, and the holders of longer ones have this long to restore them. */
 export const LONG_PAUSE_MS = 10_000;
 /** For a server that has nearly all locks. Holders try to reconnect every 400 ms. */
-const SHORT_PAUSE_MS = 1_000;
+export const SHORT_PAUSE_MS = 1_000;
 
 /** How often the held locks are visited. A holder's own retries can be further apart than the pause. */
-const VISIT_INTERVAL_MS = 500;
-/** Keeps the last contact of a long lease young enough for a restore. */
-const PING_AFTER_MS = 2_000;
+const VISIT_INTERVAL_MS = 250;
+/** Keeps the last contact younger than the short pause. A lock that is released sooner causes no ping. */
+const PING_AFTER_MS = 200;
 
 /** A held lock, as the recovery sees it. */
 export interface TrackedLock {
   /** `false` once the lease has ended or was revoked. */
   readonly isActive: boolean;
-  /** Whether the lease outlasts the pause, and the last contact is older than `ms`. */
+  /** Whether the last contact is older than `ms`. */
   needsPing(ms: number): boolean;
+  /** Looks for a lock that is rarely renewed, because a ping does not show that it was deleted. */
+  checkIfDue(): void;
   /** Makes the holder renew the lock, unless the current server has confirmed it. */
   renewIfUnconfirmed(): void;
 }
@@ -176,11 +181,9 @@ export class RestartRecovery {
 
   #onReplaced(replacement: Replacement): void {
     const pauseMs = getPauseLengthMs(replacement);
-    // A replica may have taken over unseen, and the pause for it was short.
-    const restoreWithinMs = replacement.previous.hasReplicas ? Math.min(pauseMs, SHORT_PAUSE_MS) : pauseMs;
 
     this.#replacedAt = systemClock.mono();
-    this.#period = this.#period.end(restoreWithinMs);
+    this.#period = this.#period.end(pauseMs, this.#replacedAt - replacement.next.grantingForMs);
     if (pauseMs > 0) this.#pausedUntil = Math.max(this.#pausedUntil ?? 0, this.#replacedAt + pauseMs);
     this.#visitLocks();
   }
@@ -196,6 +199,7 @@ export class RestartRecovery {
       }
 
       if (isRecovering) lock.renewIfUnconfirmed();
+      lock.checkIfDue();
       needsPing ||= lock.needsPing(PING_AFTER_MS);
     }
 
@@ -212,7 +216,8 @@ export class RestartRecovery {
     const sentAt = readClocks();
 
     this.#isPinging = true;
-    if (await this.servers.pingMasters()) period.lastPing = sentAt;
+    const masters = await this.servers.pingMasters();
+    if (masters) period.lastPing = { sentAt, hasFoundReplicas: masters.some(({ hasReplicas }) => hasReplicas) };
     this.#isPinging = false;
   }
 }

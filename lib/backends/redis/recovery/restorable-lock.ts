@@ -4,9 +4,11 @@ import { systemClock } from '../../../core/time/clock.js';
 import type { KeyNames } from '../protocol/key-names.js';
 import type { LockValue } from '../protocol/lock-value.js';
 import type { LockOperations } from '../protocol/lock.operations.js';
-import { isSharedOwner } from '../protocol/owner.js';
-import { LONG_PAUSE_MS, type RestartRecovery, type TrackedLock } from './restart-recovery.js';
+import { type RestartRecovery, SHORT_PAUSE_MS, type TrackedLock } from './restart-recovery.js';
 import { getAgeMs, readClocks, type ServerPeriod } from './server-period.js';
+
+/** Longer than the time between two renewals of the default lease, which therefore needs no check. */
+const CHECK_AFTER_MS = 5_000;
 
 /**
  * One lock on one server. A renewal restores it if a new server has lost it, under the rules in `restart-recovery.ts`.
@@ -15,8 +17,9 @@ import { getAgeMs, readClocks, type ServerPeriod } from './server-period.js';
  * time counts, because a later renewal could find what a delayed restore has written.
  */
 export class RestorableLock implements TrackedLock {
-  /** When the reply with the grant arrived, in monotonic ms. */
-  readonly #grantedAt = systemClock.mono();
+  /** When a reply first showed that the server of `#period` has the lock, in monotonic ms. */
+  #storedAt = systemClock.mono();
+  #checkedAt = -Infinity;
   /** The period of the server that last had the lock, and when the request that showed it was sent. */
   #period: ServerPeriod;
   #confirmedAt: ClockReading;
@@ -26,16 +29,16 @@ export class RestorableLock implements TrackedLock {
   #restoring: Promise<number | false> | undefined;
   #isEnded = false;
 
-  /** @param grant when the granting request was sent, in monotonic ms, and the lease that it asked for */
+  /** @param sentAt when the granting request was sent, in monotonic ms */
   constructor(
     private readonly names: KeyNames,
     private readonly value: LockValue,
-    private readonly grant: { readonly sentAt: number; readonly leaseMs: number },
+    sentAt: number,
     private readonly operations: LockOperations,
     private readonly recovery: RestartRecovery,
   ) {
     this.#period = recovery.period;
-    this.#confirmedAt = { mono: grant.sentAt, wall: systemClock.wall() - (this.#grantedAt - grant.sentAt) };
+    this.#confirmedAt = { mono: sentAt, wall: systemClock.wall() - (this.#storedAt - sentAt) };
   }
 
   /** Without a watcher, nothing tells whether the lease is still valid. */
@@ -49,8 +52,18 @@ export class RestorableLock implements TrackedLock {
   }
 
   needsPing(ms: number): boolean {
-    const isConfirmed = this.#period === this.recovery.period;
-    return isConfirmed && this.grant.leaseMs > LONG_PAUSE_MS && getAgeMs(this.#lastContact) > ms;
+    return this.#period === this.recovery.period && getAgeMs(this.#lastContact) > ms;
+  }
+
+  checkIfDue(): void {
+    const now = systemClock.mono();
+    const isDue = now - Math.max(this.#confirmedAt.mono, this.#checkedAt) > CHECK_AFTER_MS;
+    if (!isDue || this.#period !== this.recovery.period) return;
+
+    // No second check starts before this one has ended. One that fails is repeated.
+    this.#checkedAt = Infinity;
+    const onSettled = (): void => void (this.#checkedAt = now);
+    this.#renewIfMissing().then(onSettled, onSettled);
   }
 
   renewIfUnconfirmed(): void {
@@ -85,8 +98,22 @@ export class RestorableLock implements TrackedLock {
   }
 
   get #lastContact(): ClockReading {
-    const { lastPing } = this.#period;
-    return lastPing && lastPing.mono > this.#confirmedAt.mono ? lastPing : this.#confirmedAt;
+    const pingedAt = this.#period.lastPing?.sentAt;
+    return pingedAt && pingedAt.mono > this.#confirmedAt.mono ? pingedAt : this.#confirmedAt;
+  }
+
+  /** A replica that lacks the lock may have taken over unseen, and the pause for it was short. */
+  get #restoreWithinMs(): number {
+    const { lastPing, restoreWithinMs } = this.#period;
+    const hadNoReplica = lastPing && lastPing.sentAt.mono > this.#storedAt && !lastPing.hasFoundReplicas;
+    return hadNoReplica ? restoreWithinMs : Math.min(restoreWithinMs, SHORT_PAUSE_MS);
+  }
+
+  /** The renewal ends the lease, unless the server was replaced. */
+  async #renewIfMissing(): Promise<void> {
+    const holds = await this.operations.inspect(this.names);
+    const isStored = holds.some(({ token }) => token === this.value.first);
+    if (!isStored && this.isActive) this.#watcher?.suspected(new Error('Redis no longer has the lock.'));
   }
 
   async #renewOrRestore(leaseMs: number): Promise<number | false> {
@@ -127,11 +154,11 @@ export class RestorableLock implements TrackedLock {
     const { period } = this.recovery;
     const startedAt = readClocks();
     const contact = this.#lastContact;
-    const isInTime = (): boolean => getAgeMs(contact) < this.#period.restoreWithinMs;
+    const isInTime = (): boolean => getAgeMs(contact) < this.#restoreWithinMs;
 
     if (this.isActive && isInTime()) {
-      const evidence = { contactAgeMs: getAgeMs(contact), conflictingToken: this.#getConflictingToken(contact) };
-      const sentAt = await this.operations.restore(this.names, this.value.text, leaseMs, evidence);
+      const unusedForMs = Math.max(getAgeMs(contact), startedAt.mono - this.#period.successorsGrantSince);
+      const sentAt = await this.operations.restore(this.names, this.value.text, leaseMs, unusedForMs);
 
       if (sentAt !== false && isInTime()) {
         this.#isMissing = false;
@@ -146,13 +173,8 @@ export class RestorableLock implements TrackedLock {
     return false;
   }
 
-  /** Tokens count microseconds. Up to the last contact, later tokens of a shared lock went to holders beside this one. */
-  #getConflictingToken(contact: ClockReading): bigint {
-    const sharedForMs = isSharedOwner(this.value.owner) ? Math.max(0, contact.mono - this.#grantedAt) : 0;
-    return this.value.first + BigInt(Math.floor(1000 * sharedForMs));
-  }
-
   #confirm(period: ServerPeriod, at: ClockReading): void {
+    if (period !== this.#period) this.#storedAt = systemClock.mono();
     this.#period = period;
     this.#confirmedAt = at;
   }

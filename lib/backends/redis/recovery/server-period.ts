@@ -1,20 +1,30 @@
 import { systemClock } from '../../../core/time/clock.js';
 import type { ClockReading } from '../../../core/lease/hold-monitor.js';
 
+export interface Ping {
+  readonly sentAt: ClockReading;
+  readonly hasFoundReplicas: boolean;
+}
+
 /** The time between two replacements of a master, as this process has seen it. */
 export class ServerPeriod {
-  /** When the last ping that the servers of this period have answered was sent. */
-  lastPing: ClockReading | undefined;
-  #end: { readonly next: ServerPeriod; readonly restoreWithinMs: number } | undefined;
+  /** The last ping that the servers of this period have answered. */
+  lastPing: Ping | undefined;
+  #end: { readonly next: ServerPeriod; readonly restoreWithinMs: number; readonly grantingSince: number } | undefined;
 
   /** How old the last contact may be if a lock of this period is to be restored. Each later replacement can lower it. */
   get restoreWithinMs(): number {
     return this.#end ? Math.min(this.#end.restoreWithinMs, this.#end.next.restoreWithinMs) : Infinity;
   }
 
+  /** The earliest monotonic time at which the server of a later period may have granted a lock. */
+  get successorsGrantSince(): number {
+    return this.#end ? Math.min(this.#end.grantingSince, this.#end.next.successorsGrantSince) : Infinity;
+  }
+
   /** @returns the next period */
-  end(restoreWithinMs: number): ServerPeriod {
-    this.#end = { next: new ServerPeriod(), restoreWithinMs };
+  end(restoreWithinMs: number, grantingSince: number): ServerPeriod {
+    this.#end = { next: new ServerPeriod(), restoreWithinMs, grantingSince };
     return this.#end.next;
   }
 }

@@ -8,9 +8,8 @@ const RETRY_MS = 400;
 
 /** One master has taken the place of another. */
 export interface Replacement {
-  readonly previous: ServerInfo;
   readonly next: ServerInfo;
-  /** Whether this process has left a running master, because a Sentinel has announced the next one. */
+  /** Whether this process has left a master that was not down, because a Sentinel has announced the next one. */
   readonly isPlanned: boolean;
 }
 
@@ -86,19 +85,21 @@ export class ServerWatcher {
     return connections.flatMap(({ server }) => server ?? []);
   }
 
-  /** Resolves to whether all known masters were still running when this method was called. */
-  async pingMasters(): Promise<boolean> {
-    if (this.#masters.size === 0 || this.#findMissingMasters().length > 0) return false;
+  /** Resolves with the replication section of each master, or with `undefined` unless all known masters have answered. */
+  async pingMasters(): Promise<ServerInfo[] | undefined> {
+    if (this.#masters.size === 0 || this.#findMissingMasters().length > 0) return undefined;
 
     const connections = [...this.#connections.values()].filter(({ server }) => !server?.isReadOnlyReplica);
-    const replies = connections.map(async (connection) => {
+    const onePerServer = new Map(connections.map((connection) => [connection.server?.runId, connection]));
+    const replies = [...onePerServer.values()].map(async (connection) => {
       const { client, server } = connection;
-      if (!server || !this.#masters.has(server.runId)) return false;
-      await client.call('ping');
+      if (!server || !this.#masters.has(server.runId)) return undefined;
+      const info = await this.#readInfo(client, 'replication');
       // After a reconnect, the driver sends the command again.
-      return connection.server === server;
+      return connection.server === server && info.get('role') !== '' ? info : undefined;
     });
-    return (await Promise.allSettled(replies)).every((reply) => reply.status === 'fulfilled' && reply.value);
+    const masters = await Promise.all(replies.map((reply) => reply.catch(() => undefined)));
+    return masters.every((master) => master !== undefined) ? masters : undefined;
   }
 
   close(): void {
@@ -180,8 +181,8 @@ export class ServerWatcher {
     return (connection.identifying ??= readServer().finally(() => (connection.identifying = undefined)));
   }
 
-  #readInfo(client: RedisClient): Promise<ServerInfo> {
-    return readInfoSafely(client, this.#cluster ? undefined : this.routingKey);
+  #readInfo(client: RedisClient, ...section: [] | [name: string]): Promise<ServerInfo> {
+    return readInfoSafely(client, this.#cluster ? undefined : this.routingKey, ...section);
   }
 
   #onIdentified(client: RedisClient, server: ServerInfo): void {
@@ -202,7 +203,7 @@ export class ServerWatcher {
     if (!isNew || !previous) return;
 
     this.#masters.delete(previous.runId);
-    this.listener.onReplaced({ previous, next: server, isPlanned: wasMovedByFailover(client) });
+    this.listener.onReplaced({ next: server, isPlanned: wasMovedByFailover(client) });
   }
 
   /** Returns the known masters to which no connection leads. */

@@ -2,6 +2,7 @@ import type { ServerAddress } from './server.address.js';
 
 /** What a Sentinel has published about the failover of one master. The addresses are those that the Sentinel uses. */
 export type Announcement =
+  | { readonly kind: 'down' | 'up' }
   | { readonly kind: 'elected'; readonly master: ServerAddress }
   | { readonly kind: 'switched'; readonly from: ServerAddress; readonly to: ServerAddress }
   | { readonly kind: 'aborted' };
@@ -34,6 +35,8 @@ export function parseAnnouncement(masterName: string, channel: string, message: 
   }
 
   // master <name> <host> <port>
+  if (channel === '+sdown' && words[0] === 'master' && words[1] === masterName) return { kind: 'down' };
+  if (channel === '-sdown' && words[0] === 'master' && words[1] === masterName) return { kind: 'up' };
   if (channel === ELECTION_CHANNEL && words[1] === masterName) return { kind: 'elected', master: getAddressAt(2) };
   if (ABORT_CHANNELS.includes(channel) && words[1] === masterName) return { kind: 'aborted' };
   return undefined;

@@ -78,7 +78,7 @@ export class SentinelSubscription {
       const isAboutMaster = message.split(' ').includes(this.settings.masterName);
       if (this.#isClosed || !isAboutMaster) return;
       if (PEER_CHANNELS.includes(channel)) void this.#listPeers();
-      else this.settings.onMessage(channel, message);
+      this.settings.onMessage(channel, message);
     });
 
     for (;;) {
