@@ -6,6 +6,7 @@ import { REDIS_DRIVERS, RedisClients } from '../../support/clients/redis-clients
 import { RedisCluster } from '../../support/servers/redis-cluster.js';
 import { LOCKER, type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
+import { untilPinged } from './until-pinged.js';
 
 const STOCK = { appendonly: 'no', save: '' };
 
@@ -21,9 +22,11 @@ async function expectRecovery(target: RedisTarget, servers: readonly RedisServer
   try {
     await locker.ping();
     const lease = await locker.acquire('order', { lease: '10m' });
+    const server = (await findServer())!;
+    await untilPinged(server);
 
     // The server has no persistence. Its files only keep its place in a cluster.
-    await (await findServer())!.restart('kept');
+    await server.restart('kept');
     await pollUntil('the lock is restored or lost', async () => lease.signal.aborted || Boolean(await findServer()));
 
     expect(lease.signal.aborted).toBe(false);

@@ -1,6 +1,4 @@
 // What holders and callers see when Redis comes back without their locks. The tests mostly wait, so they run concurrently.
-import { connect } from 'node:net';
-import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { jest } from '@jest/globals';
 import { postponeWhenBusy } from 'nestjs-locked';
@@ -13,6 +11,7 @@ import { RedisSentinel } from '../../support/servers/redis-sentinel.js';
 import { ADMIN, type RedisConfig, type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { untilLost } from '../../support/until-lost.js';
+import { untilPinged } from './until-pinged.js';
 
 jest.setTimeout(90_000);
 
@@ -80,28 +79,6 @@ async function expectRestored(server: RedisServer, lease: Lease): Promise<void> 
     async () => lease.state === 'lost' || ((await isStored()) && lease.state === 'held'),
   );
   expect(lease.state).toBe('held');
-}
-
-/** Until a holder's ping has been answered, its lock can be restored for only 1 s. A second ping shows that answer. */
-async function untilPinged({ host, port }: RedisServer): Promise<void> {
-  // The driver's monitor() fails if a command arrives together with its reply.
-  const socket = connect(port, host);
-  const sources = new Set<string>();
-
-  try {
-    socket.write(`AUTH ${ADMIN.password}\r\nMONITOR\r\n`);
-
-    for await (const line of createInterface({ input: socket })) {
-      const [, source] = /\[(.*)\] "info" "replication"/.exec(line) ?? [];
-      if (source === undefined) continue;
-      if (sources.has(source)) return;
-      sources.add(source);
-    }
-
-    throw new Error('The server has closed the connection.');
-  } finally {
-    socket.destroy();
-  }
 }
 
 async function expectLost(server: RedisServer, lease: Lease): Promise<void> {
