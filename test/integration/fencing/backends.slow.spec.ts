@@ -8,7 +8,6 @@ import { sqlite } from '../../../lib/backends/sql/sqlite/index.js';
 import { fencedTransaction } from '../../../lib/backends/typeorm/index.js';
 import { Locker, LockUsageError, StaleTokenError } from '../../../lib/core/index.js';
 import { type FenceExecutor, guard, parseFencingToken, resetFence } from '../../../lib/fencing/index.js';
-import { captureWarnings } from '../../support/capture-warnings.js';
 import { FencingFixture, sell, readSold, createStock, FIXTURE_ENGINES } from '../../support/fencing/fencing.fixture.js';
 import { RedisKeyspace } from '../../support/servers/redis-keyspace.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
@@ -41,8 +40,13 @@ describe('fencing with leases from different backends', () => {
     let fixture: FencingFixture;
     let dataSource: DataSource;
     let execute: FenceExecutor;
-    // These tests check tokens outside a transaction on purpose.
-    captureWarnings();
+
+    const guardInTransaction = (fence: Parameters<typeof guard>[0]) =>
+      dataSource.transaction(({ queryRunner }) =>
+        guard(fence, async (sql, params) => (await queryRunner!.query(sql, [...params], true)).affected ?? 0, {
+          engine,
+        }),
+      );
 
     beforeAll(async () => {
       fixture = await FencingFixture.start(engine);
@@ -69,7 +73,7 @@ describe('fencing with leases from different backends', () => {
       await lockers[kind].using(key, (lease) => fencedTransaction(dataSource, lease, sell(id)));
       const staleToken = parseFencingToken(JSON.stringify(earlier));
       expect(staleToken).toEqual({ storeKey: key, token: earlier.token, backend: kind });
-      await expect(guard(staleToken, execute, { engine })).rejects.toThrow(StaleTokenError);
+      await expect(guardInTransaction(staleToken)).rejects.toThrow(StaleTokenError);
       expect(await readSold(dataSource, id)).toBe(4);
     });
 
@@ -82,7 +86,7 @@ describe('fencing with leases from different backends', () => {
       await expect(fencedTransaction(dataSource, next, sell(id))).rejects.toThrow(
         /different kind of backend.*resetFence/,
       );
-      await expect(guard(next, execute, { engine })).rejects.toThrow(LockUsageError);
+      await expect(guardInTransaction(next)).rejects.toThrow(LockUsageError);
       await resetFence(key, 'redis', execute, { engine });
       await expect(fencedTransaction(dataSource, old, sell(id))).rejects.toThrow(LockUsageError);
       await fencedTransaction(dataSource, next, sell(id));
@@ -99,10 +103,10 @@ describe('fencing with leases from different backends', () => {
         token: value,
         backend: 'redis',
       });
-      await guard(token(1_000n), execute, { engine });
-      await expect(guard(token(999n), execute, { engine })).rejects.toThrow(StaleTokenError);
+      await guardInTransaction(token(1_000n));
+      await expect(guardInTransaction(token(999n))).rejects.toThrow(StaleTokenError);
       await resetFence(key, 'redis', execute, { engine });
-      await guard(token(999n), execute, { engine });
+      await guardInTransaction(token(999n));
     });
 
     it('compares tokens exactly up to 2^63', async () => {
@@ -113,11 +117,11 @@ describe('fencing with leases from different backends', () => {
         backend: 'zookeeper',
       });
       const largest = 2n ** 63n - 1n;
-      await guard(token(largest - 1n), execute, { engine });
-      await expect(guard(token(largest - 2n), execute, { engine })).rejects.toThrow(StaleTokenError);
-      await guard(token(largest - 1n), execute, { engine });
-      await guard(token(largest), execute, { engine });
-      await expect(guard(token(largest - 1n), execute, { engine })).rejects.toThrow(StaleTokenError);
+      await guardInTransaction(token(largest - 1n));
+      await expect(guardInTransaction(token(largest - 2n))).rejects.toThrow(StaleTokenError);
+      await guardInTransaction(token(largest - 1n));
+      await guardInTransaction(token(largest));
+      await expect(guardInTransaction(token(largest - 1n))).rejects.toThrow(StaleTokenError);
     });
 
     it('compares keys byte by byte', async () => {
@@ -126,10 +130,10 @@ describe('fencing with leases from different backends', () => {
         (suffix) => `${key}:${suffix}`,
       );
       const token = (storeKey: string, value: bigint) => ({ storeKey, token: value, backend: 'redis' });
-      for (const [i, fenceKey] of keys.entries()) await guard(token(fenceKey, 100n + BigInt(i)), execute, { engine });
+      for (const [i, fenceKey] of keys.entries()) await guardInTransaction(token(fenceKey, 100n + BigInt(i)));
       for (const [i, fenceKey] of keys.entries()) {
-        await guard(token(fenceKey, 100n + BigInt(i)), execute, { engine });
-        await expect(guard(token(fenceKey, 99n + BigInt(i)), execute, { engine })).rejects.toThrow(StaleTokenError);
+        await guardInTransaction(token(fenceKey, 100n + BigInt(i)));
+        await expect(guardInTransaction(token(fenceKey, 99n + BigInt(i)))).rejects.toThrow(StaleTokenError);
       }
     });
   });

@@ -24,10 +24,11 @@ describe('the Lua script', () => {
         'SHARED_LOCK_SOURCE',
         'QUEUE_SOURCE',
         'SHARED_LOCK_OPERATIONS',
+        'RESTORE_OPERATION',
       ],
     ]);
     expect(await readInterpolations('queue.script.ts')).toEqual(['COUNTED_SUFFIX']);
-    for (const part of ['fast-path', 'shared-lock', 'probe'])
+    for (const part of ['fast-path', 'shared-lock', 'restore', 'probe'])
       expect(await readInterpolations(`${part}.script.ts`)).toEqual([]);
     expect(SOURCE).not.toMatch(/loadstring|load\(|dofile|redis\.(p?call)\(\s*[^'\s]/);
   });
@@ -51,13 +52,15 @@ describe('the Lua script', () => {
   it('is the only script that is run besides those of the startup checks: the client wrappers just forward their arguments', async () => {
     const { stdout } = await promisify(execFile)('grep', ['-roE', '\\.(eval|evalsha|script)\\([^,)]*', 'lib/']);
     expect([...new Set(stdout.trim().split('\n'))].sort()).toEqual([
+      'lib/backends/redis/client/database.guard.ts:.eval(...args',
+      'lib/backends/redis/client/database.guard.ts:.evalsha(...args',
       'lib/backends/redis/client/ready.client.ts:.eval(...args',
       'lib/backends/redis/client/ready.client.ts:.evalsha(...args',
       'lib/backends/redis/client/replicated.client.ts:.eval(...args',
       'lib/backends/redis/client/replicated.client.ts:.evalsha(...args',
       'lib/backends/redis/protocol/run-script.ts:.eval(SOURCE',
       'lib/backends/redis/protocol/run-script.ts:.evalsha(SHA',
-      'lib/backends/redis/protocol/server-checks.ts:.eval(INFO_SOURCE',
+      'lib/backends/redis/protocol/server-info.ts:.eval(INFO_SOURCE',
       'lib/backends/redis/protocol/shard-probe.ts:.eval(PROBE_SOURCE',
     ]);
   });

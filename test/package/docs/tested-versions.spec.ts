@@ -3,7 +3,7 @@ import { readdir, readFile } from 'node:fs/promises';
 const CLIENTS = [
   ...['@prisma/client', 'drizzle-orm', '@nestjs-cls/transactional', 'kysely', 'knex', '@mikro-orm/core', 'sequelize'],
   ...['mongoose', 'typeorm', 'pg', 'postgres', 'mysql2', 'kysely-postgres-js', '@electric-sql/pglite'],
-  ...['@sequelize/core', 'mariadb', '@prisma/orm-postgres'],
+  ...['@sequelize/core', 'mariadb', '@prisma/orm-postgres', 'mongodb'],
 ];
 
 interface LockFile {
