@@ -5,8 +5,10 @@
 
 import { getCaller } from '../../core/async-context/current-caller.js';
 import { addInterceptor, intercept, type Method } from '../../core/util/intercept.js';
+import { getFields } from '../check/result-rows.js';
 import { checkInternals } from '../transaction/client/internals.js';
 import type { Methods } from '../transaction/client/transaction-client.js';
+import { IN_FAILED_TRANSACTION, toDoomedQueryError } from '../transaction/statements/doomed-query.js';
 import type { StatementMonitor } from '../transaction/statements/statement.monitor.js';
 import { checkOutsideWrite, guardSource } from './outside-write.check.js';
 
@@ -61,5 +63,12 @@ function checkQuery(args: unknown[], execute: Method, self: unknown): unknown {
 
 async function executeChecked(query: PreparedQuery, execute: () => unknown): Promise<unknown> {
   checkOutsideWrite(sources.get(query.client), undefined, query.queryString);
-  return await execute();
+
+  try {
+    return await execute();
+  } catch (error) {
+    // Newer versions of Drizzle wrap the driver's error.
+    const { code } = getFields(getFields(error)['cause'] ?? error);
+    throw code === IN_FAILED_TRANSACTION ? toDoomedQueryError(error) : error;
+  }
 }

@@ -66,7 +66,9 @@ running = 'a running write';
 await users
   .logIn(async () => {
     const { transactions } = client;
-    const send = async (tx) => await transactions.query(tx, 'UPDATE accounts SET balance = 0');
+    // With Prisma, `transactions.query()` waits for the next turn of the event loop.
+    const query = name.startsWith('Prisma') ? (tx, sql) => tx.$executeRawUnsafe(sql) : transactions.query;
+    const send = async (tx) => await query(tx, 'UPDATE accounts SET balance = 0');
     void send(currentTransaction(transactions.client)).then(() => console.log('The running write resolves'));
     // The client sends the statement in its promise callbacks, and no reply can arrive before the next tick.
     await new Promise((resolve) => process.nextTick(resolve));

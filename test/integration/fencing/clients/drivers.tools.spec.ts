@@ -127,6 +127,7 @@ it('refuses the writes of Drizzle on a driver that it does not know, also saved 
 });
 
 it('runs fenced transactions on PGlite, also after an idle one, and refuses a write on the database', async () => {
-  const output = 'LOCK_LOST 100\ncommitted 90\ndeclined 90\nLOCK_USAGE 90\nLOCK_STALE_TOKEN 90\n';
+  const output =
+    'LOCK_LOST 100\ncommitted 90\ndeclined 90\nLOCK_USAGE 90\naborted 90\nfencing-call-failed\nLOCK_STALE_TOKEN 90\n';
   expect(await runChild('pglite')).toEqual({ code: 0, output });
 }, 90_000);

@@ -1,6 +1,6 @@
 // Prints the outcome and the balance after each of several fenced transactions on Drizzle and PGlite.
 import { once } from 'node:events';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { Locker } from 'nestjs-locked/core';
 import { drizzleTransactions, fencedTransaction, fenceTableDdl } from 'nestjs-locked/fencing';
@@ -15,11 +15,13 @@ await db.execute(fenceTableDdl('postgres'));
 await db.execute('CREATE TABLE accounts AS SELECT 100 AS balance');
 const locker = new Locker(memory({ singleProcess: true }));
 
+process.removeAllListeners('warning').on('warning', ({ id }) => console.log(id));
+
 async function withdraw(options, afterwards) {
   const work = (lease) =>
     fencedTransaction(drizzleTransactions(db), lease, async (tx) => {
       await tx.execute('UPDATE accounts SET balance = balance - 10');
-      await afterwards?.(lease);
+      await afterwards?.(lease, tx);
     });
   const outcome = await locker.using('key', options, work).then(
     () => 'committed',
@@ -33,6 +35,13 @@ await withdraw({ lease: 2_500, maxHold: 2_500 }, ({ signal }) => Promise.all([on
 await withdraw({});
 await withdraw({}, () => Promise.reject(new Error('declined')));
 await withdraw({}, () => db.execute('UPDATE accounts SET balance = 0'));
+// Nobody handles the error of the second query, which must not end the process.
+await withdraw({}, async (_, tx) => {
+  await tx.execute('SELECT 1 / 0').catch(String);
+  await new Promise((resolve) => void tx.execute('UPDATE accounts SET balance = 0').finally(resolve));
+  throw new Error('aborted');
+});
+await setImmediate();
 await db.execute('UPDATE nestjs_locked_fences SET token = token * 2');
 await withdraw({});
 await db.$client.close();
