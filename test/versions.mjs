@@ -24,8 +24,9 @@ const NESTJS_SPECS = [
 
 /** The specs that run for each result of `listClients()`. */
 const CLIENT_SPECS = [
-  'fencing/clients/(added-trips|event-listeners|mysql-session|replaced-transaction|transaction-end)',
+  'fencing/clients/(added-trips|event-listeners|late-tasks|mysql-session|outside-writes.slow|replaced-transaction|transaction-end)',
   'fencing/clients/nestjs-cls/handlers',
+  'fencing/failed-login',
   'test/faults/fencing/(closed-before-rollback|idle-turns|paused-transfer|registered-client-limits|pools/mysql2-rules)',
   'test/faults/.*/(accounting/accounting|differential/differential|batches/batches).spec',
 ];

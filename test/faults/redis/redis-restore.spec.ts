@@ -2,8 +2,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { jest } from '@jest/globals';
 import { postponeWhenBusy } from 'nestjs-locked';
-import { type Hold, type Lease, type LockBackend, Locker } from 'nestjs-locked/core';
+import { type Hold, type Lease, type LockBackend, Locker, type LockerOptions } from 'nestjs-locked/core';
 import { redis, redisQuorum } from 'nestjs-locked/redis';
+import { Gate } from '../../support/gate.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { startClusterReplica } from '../../support/servers/cluster-replica.js';
 import { RedisCluster } from '../../support/servers/redis-cluster.js';
@@ -48,9 +49,9 @@ class Setup {
   }
 
   /** Returns a Locker that has reached its server. */
-  async locker(target: { url: string } | LockBackend): Promise<Locker> {
+  async locker(target: { url: string } | LockBackend, options: LockerOptions = {}): Promise<Locker> {
     const onWarning = (message: string): void => void this.warnings.push(message);
-    const locker = new Locker('url' in target ? redis({ url: target.url, onWarning }) : target);
+    const locker = new Locker('url' in target ? redis({ url: target.url, onWarning }) : target, options);
     this.cleanups.push(() => locker.close({ drain: 0 }));
     await locker.ping();
     return locker;
@@ -123,6 +124,36 @@ it.concurrent(
 );
 
 describe('a restart without the data', () => {
+  it.concurrent(
+    'keeps a holder although the driver resends the request of another process first',
+    withSetup(async (setup) => {
+      // The driver resends only after a short outage, so a second server stands for the restarted one.
+      const [server, restarted] = [await setup.server(), await setup.server()];
+      const [holderNetwork, otherNetwork] = [await setup.proxy(server), await setup.proxy(server)];
+      const holder = await setup.locker(holderNetwork);
+      const other = await setup.locker(otherNetwork, { operationTimeout: '8s' });
+      const lease = await holder.acquire('key', LONG_LEASE);
+      await untilPinged(server);
+
+      const sent = new Gate();
+      otherNetwork.filter((direction, chunk) => {
+        if (direction !== 'toServer' || !chunk.includes('acquire')) return chunk;
+        otherNetwork.filter((_, later) => later);
+        sent.open();
+        return Buffer.alloc(0);
+      });
+      const refused = other.tryAcquire('key').catch((error: unknown) => error);
+      await sent.opened;
+      otherNetwork.retarget(restarted.url);
+      otherNetwork.cut();
+      expect(await refused).toMatchObject(PAUSE);
+
+      holderNetwork.retarget(restarted.url);
+      holderNetwork.cut();
+      await expectRestored(restarted, lease);
+    }),
+  );
+
   it.concurrent(
     'keeps an idle holder, and delays new locks with one warning',
     withSetup(async (setup) => {
@@ -501,6 +532,21 @@ describe('a lock is not restored', () => {
 });
 
 describe('one server of several', () => {
+  it.concurrent(
+    'of a quorum may cost a lease, which then stays on the other servers',
+    withSetup(async (setup) => {
+      const [kept, flushed, unreachable] = [await setup.server(), await setup.server(), await setup.server()];
+      await unreachable.administer((admin) => admin.set('lock:key', 'another holder'));
+      const holder = await setup.locker(redisQuorum([kept, flushed, unreachable].map(({ url }) => ({ url }))));
+      const lease = await holder.acquire('key', { lease: '6s' });
+
+      await flushed.administer((admin) => admin.flushdb());
+      await untilLost(lease);
+      await holder.using('free', () => undefined);
+      expect(await readLock(kept)).toMatch(`${lease.token}.`);
+    }),
+  );
+
   it.concurrent(
     'of a quorum gets no vote until the holder has restored its lock',
     withSetup(async (setup) => {

@@ -12,6 +12,8 @@ import { type Reply, runScript } from './run-script.js';
 export interface Operation extends FifoEntry<Operation> {
   readonly call: readonly [name: string, ...args: (string | number)[]];
   readonly keys: readonly string[];
+  /** Whether it is a request for a lock that a restarted server must not grant. */
+  readonly isGuarded: boolean;
   /** @param sentAt the monotonic time just before the batch was sent */
   onReply(reply: Reply, sentAt: number): void;
   onError(error: unknown): void;
@@ -78,6 +80,8 @@ export class Batcher {
     private readonly client: () => ScriptClient,
     /** Returns the lines that precede the operations in the script's argument. */
     private readonly header: () => string,
+    /** Returns the script for a server that has not cached it. Its error fails the batch. */
+    private readonly getSource: (batch: readonly Operation[]) => string,
     private readonly operationTimeoutMs = OPERATION_TIMEOUT_MS,
     /** Whether a proxy may send each script to the shard of its first key. */
     private readonly mayHaveShards: () => boolean = () => false,
@@ -160,7 +164,11 @@ export class Batcher {
 
     // The driver's own timeouts are not enough: it can leave a command pending forever.
     const timer = this.#timers.at(sentAt + timeoutMs, onTimeout, { afterIo: true });
-    runScript(this.client(), keys, input, settle, fail, () => isFinished);
+
+    runScript(this.client(), keys, input, settle, fail, () => {
+      if (isFinished) throw new Error('The batch has timed out, so nobody awaits its result.');
+      return this.getSource(batch);
+    });
   }
 }
 

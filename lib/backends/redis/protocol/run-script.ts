@@ -19,7 +19,7 @@ const SHA = createHash('sha1').update(SOURCE).digest('hex');
  * server.
  * @param onReplies receives a {@link Reply} for each operation. The elements are not validated and may have been
  * corrupted in transit.
- * @param isAbandoned whether the batch has timed out. Its source is then not sent, because nobody awaits the result.
+ * @param getSource called if the server lacks the script. It throws if the batch must not be sent again.
  */
 export function runScript(
   client: ScriptClient,
@@ -27,7 +27,7 @@ export function runScript(
   input: string,
   onReplies: (replies: readonly unknown[]) => void,
   onError: (error: unknown) => void,
-  isAbandoned: () => boolean,
+  getSource: () => string,
 ): void {
   const onResult = (result: unknown): void => {
     // A client that is inside a MULTI transaction gets the reply `QUEUED` instead of an array.
@@ -35,11 +35,11 @@ export function runScript(
     else onError(new Error(`Unexpected script reply: ${String(result)}`));
   };
 
-  const sendSource = async (): Promise<unknown> => await client.eval(SOURCE, keys.length, ...keys, input);
+  const sendSource = async (): Promise<unknown> => await client.eval(getSource(), keys.length, ...keys, input);
 
   try {
     client.evalsha(SHA, keys.length, ...keys, input).then(onResult, (error: unknown) => {
-      if (String(error).includes('NOSCRIPT') && !isAbandoned()) sendSource().then(onResult, onError);
+      if (String(error).includes('NOSCRIPT')) sendSource().then(onResult, onError);
       else onError(error);
     });
   } catch (error) {

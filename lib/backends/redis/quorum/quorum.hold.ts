@@ -37,11 +37,9 @@ export class QuorumHold implements Hold {
       this.nodeGrants.map((nodeGrant) => nodeGrant.renew(leaseMs)),
     );
 
-    if (!renewed) {
-      // The lock is lost. Release it on the remaining servers, where it would obstruct other processes.
-      for (const nodeGrant of this.nodeGrants) void nodeGrant.release({ used: this.count }).catch(() => undefined);
-      return false;
-    }
+    // A lost lock expires on the remaining servers. Its work may still run, and a process that cannot reach a restarted
+    // server does not pause.
+    if (!renewed) return false;
 
     for (const nodeGrant of this.nodeGrants) nodeGrant.rejoin(leaseMs, this);
     return deadlineOf(sentAt, leaseMs);

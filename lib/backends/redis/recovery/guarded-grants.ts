@@ -1,5 +1,6 @@
 import type { KeyNames } from '../protocol/key-names.js';
-import type { AcquireArgs, AcquireReply, GrantReply, LockOperations } from '../protocol/lock.operations.js';
+import type { AcquireArgs, AcquireReply, LockOperations } from '../protocol/lock.operations.js';
+import { GRANT_WITHHELD } from '../protocol/withheld-grants.js';
 import type { RestartRecovery } from './restart-recovery.js';
 
 /** Requests locks, except during the pause after a restart. While the server stays the same, it adds no step to a request. */
@@ -14,7 +15,7 @@ export class GuardedGrants {
     return new Promise((resolve, reject) => this.acquireWithCallbacks(names, args, 0, resolve, reject));
   }
 
-  /** See {@link LockOperations.acquireWithCallbacks}. */
+  /** See {@link LockOperations.acquireGuarded}. */
   acquireWithCallbacks(
     names: KeyNames,
     args: AcquireArgs,
@@ -26,21 +27,30 @@ export class GuardedGrants {
 
     const checkReply = (reply: AcquireReply): void => {
       if (!reply.granted || recovery.allowsGrant) onReply(reply);
-      else this.#admitGrant(names, reply).then(onReply).catch(onError);
+      else
+        this.#admit(names, args.owner)
+          .then(() => onReply(reply))
+          .catch(onError);
     };
 
-    const send = (): void => operations.acquireWithCallbacks(names, args, waiterTtlMs, checkReply, onError);
+    const checkError = (error: unknown): void => {
+      if (error === GRANT_WITHHELD) this.#admit(names, args.owner).then(send).catch(onError);
+      else onError(error);
+    };
+
+    const send = (): void => operations.acquireGuarded(names, args, waiterTtlMs, checkReply, checkError);
 
     if (recovery.allowsRequest) send();
     else recovery.admitRequest(names.key).then(send).catch(onError);
   }
 
-  async #admitGrant(names: KeyNames, grant: GrantReply): Promise<GrantReply> {
+  /** For a request that may have been granted, also by an earlier server. During a pause, it gives that grant up. */
+  async #admit(names: KeyNames, owner: string): Promise<void> {
     await this.recovery.identify(names.key);
     const pause = this.recovery.findPause(names.key);
-    if (!pause) return grant;
+    if (!pause) return;
 
-    await this.operations.leave(names, grant.value.owner, 0);
+    await this.operations.leave(names, owner, 0);
     throw pause;
   }
 }
