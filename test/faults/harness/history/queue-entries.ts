@@ -17,9 +17,8 @@ export class QueueEntries {
   }
 
   has(owner: string): boolean {
-    return (
-      this.size > 0 &&
-      (this.#entries.has(toShortName(owner)) || findStoredName(owner, [...this.#entries]) !== undefined)
-    );
+    if (this.size === 0) return false;
+    const entries = this.#entries;
+    return entries.has(owner) || entries.has(toShortName(owner)) || findStoredName(owner, [...entries]) !== undefined;
   }
 }
