@@ -76,7 +76,7 @@ describe.each([
   });
 
   it('does not fall back to an unencrypted connection with `sslmode=prefer`', async () => {
-    const url = `${account.url}?sslmode=prefer&enableCleartextPlugin=true`;
+    const url = `${account.url.replace('127.0.0.1', 'localhost')}?sslmode=prefer&enableCleartextPlugin=true`;
     opened = new Locker(createBackend({ url, credentials: () => account.login }));
     await expect(opened.ping()).rejects.toThrow('The options require TLS');
   });

@@ -23,6 +23,11 @@ export async function startClusterReplica(cluster: RedisCluster, master: RedisSe
       await redis.cluster('REPLICATE', masterId);
       await pollUntil('the replica is linked', async () => (await redis.info()).includes('master_link_status:up'));
     });
+    // The replica asks only the masters that it knows for their votes.
+    await pollUntil('the replica knows each master', async () => {
+      const info = await replica.administer((redis) => redis.cluster('INFO'));
+      return info.includes('cluster_slots_ok:16384');
+    });
     // A master votes only for a replica that it knows.
     for (const node of cluster.nodes) {
       await pollUntil('each master knows the replica', async () => {

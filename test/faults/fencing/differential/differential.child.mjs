@@ -48,7 +48,9 @@ async function openFenced() {
     const locked = Locked('account', { transaction: true, lease });
     Object.defineProperty(Service.prototype, name, Reflect.decorate([locked], Service.prototype, name, method));
   }
-  const imports = [LockModule.forRoot({ backend: memory(), transactions: db.transactions, ...moduleOptions })];
+  // A joined pool refuses a transaction inside another by default, because it looks like one beside it.
+  const strict = { allow: target.client === 'Drizzle with joinTransactions' ? ['fencing-overlapping-parts'] : [] };
+  const imports = [LockModule.forRoot({ backend: memory(), transactions: db.transactions, strict, ...moduleOptions })];
   const root = { module: class App {}, imports, providers: [Service, ...(db.providers ?? [])] };
   const app = await NestFactory.createApplicationContext(root, { logger: false, abortOnError: false });
   return {
