@@ -34,7 +34,7 @@ export class GuardedGrants {
     };
 
     const checkError = (error: unknown): void => {
-      if (error === GRANT_WITHHELD) this.#admit(names, args.owner).then(send).catch(onError);
+      if (error === GRANT_WITHHELD) this.#resend(names, args, waiterTtlMs).then(checkReply).catch(onError);
       else onError(error);
     };
 
@@ -42,6 +42,12 @@ export class GuardedGrants {
 
     if (recovery.allowsRequest) send();
     else recovery.admitRequest(names.key).then(send).catch(onError);
+  }
+
+  /** The second request is not guarded. A read-only replica never counts as known, and must get to refuse it. */
+  async #resend(names: KeyNames, args: AcquireArgs, waiterTtlMs: number): Promise<AcquireReply> {
+    await this.#admit(names, args.owner);
+    return await this.operations.acquire(names, args, waiterTtlMs);
   }
 
   /** For a request that may have been granted, also by an earlier server. During a pause, it gives that grant up. */
