@@ -96,7 +96,8 @@ export class RestartRecovery {
 
   /** If `false`, await {@link identify} and ask {@link findPause}. The driver resends requests to a new server. */
   get allowsGrant(): boolean {
-    return this.#pausedUntil === undefined && this.servers.isIdentified;
+    const isPaused = this.#pausedUntil !== undefined && systemClock.mono() < this.#pausedUntil;
+    return !isPaused && this.servers.isIdentified;
   }
 
   /** @throws LockBackendError during the pause, or if Redis is unavailable */
