@@ -26,11 +26,14 @@ export class GuardedGrants {
     const { operations, recovery } = this;
 
     const checkReply = (reply: AcquireReply): void => {
-      if (!reply.granted || recovery.allowsGrant) onReply(reply);
-      else
-        this.#admit(names, args.owner)
-          .then(() => onReply(reply))
-          .catch(onError);
+      if (!reply.granted || recovery.allowsGrant) {
+        onReply(reply);
+        return;
+      }
+
+      this.#admit(names, args.owner)
+        .then(() => onReply(reply))
+        .catch(onError);
     };
 
     const checkError = (error: unknown): void => {

@@ -36,7 +36,7 @@ import { readClocks, ServerPeriod } from './server-period.js';
 import { type Replacement, ServerWatcher } from './server-watcher.js';
 
 /** The default lease. Shorter leases end within it, and the holders of longer ones have this long to restore them. */
-export const LONG_PAUSE_MS = 10_000;
+const LONG_PAUSE_MS = 10_000;
 /** For a server that has nearly all locks. Holders try to reconnect every 400 ms. */
 export const SHORT_PAUSE_MS = 1_000;
 
