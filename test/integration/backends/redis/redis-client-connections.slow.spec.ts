@@ -94,7 +94,7 @@ describe.each(REDIS_DRIVERS)('with a client of %s, the backend', (driver) => {
     await client.select(2);
 
     await expect(createLocker(redis({ client })).ping()).rejects.toMatchObject(OTHER_DATABASE);
-    expect(await listKeys(0, '*')).toEqual([]);
+    await pollUntil('the markers are deleted', async () => (await listKeys(0, '*')).length === 0);
   });
 
   it('refuses locks and marks from a later select() on, until the client has returned', async () => {
