@@ -113,7 +113,7 @@ export interface TickEvent extends LockEvent {
    * - `takenOver`: the process that started the previous attempt died, lost the lock or was shut down, so this process
    *   runs the job
    * - `merged`: the tick became due during a run, and a newer tick runs in its place
-   * - `missed`: the tick became due while no process was running
+   * - `missed`: no process started the tick in time, because none was running or because they were under load
    * - `failed`: the job threw an error, or was given up after three attempts in which the process died or lost the lock
    * - `early`: this machine's clock is more than 5 s ahead of the backend's clock
    */

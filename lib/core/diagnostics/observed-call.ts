@@ -11,10 +11,15 @@ import type { Settings } from '../contract/options.js';
 import type { Clock } from '../time/clock.js';
 import { type CallEvent, lockChannels, type LockEvent } from './channel.js';
 
+/** How a run of a scheduled job has ended. */
+export type RunOutcome = 'done' | 'failed' | 'givenUp';
+
 /** Observes the calls of one Locker. */
 export interface LockerObserver {
   /** Called in the caller's async context, before the wait. Returns `undefined` to ignore the call. */
   onCall(source: LockEvent, settings: Settings): CallObserver | undefined;
+  /** Called when this process has ended or given up a run of a scheduled job. */
+  onRunEnded?(source: LockEvent, outcome: RunOutcome): void;
   /** Called when the Locker has closed. */
   onClose(): void;
 }

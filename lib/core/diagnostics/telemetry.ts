@@ -2,7 +2,7 @@ import { lockChannels, type LockEvent, type TickEvent } from './channel.js';
 import type { Clock } from '../time/clock.js';
 import { isLockError, type LostReason } from '../contract/errors.js';
 import type { Settings } from '../contract/options.js';
-import { type LockerObserver, ObservedCall } from './observed-call.js';
+import { type LockerObserver, ObservedCall, type RunOutcome } from './observed-call.js';
 
 /**
  * Publishes the events of one Locker. An event is built only if its channel has a subscriber. Each event is a single
@@ -87,6 +87,20 @@ export class Telemetry {
     if (!lockChannels.tick.hasSubscribers) return;
     const { locker, name, backend } = this.source;
     lockChannels.tick.publish({ locker, name, backend, label, what, tick: new Date(tick), count, error });
+  }
+
+  /** Call this once for each run of a scheduled job that this process has ended or given up. */
+  runEnded(label: string, outcome: RunOutcome): void {
+    const { locker, name, backend } = this.source;
+    const source = { locker, name, backend, label };
+
+    for (const observer of this.#observers) {
+      try {
+        observer.onRunEnded?.(source, outcome);
+      } catch (error) {
+        this.backgroundError(label, error);
+      }
+    }
   }
 
   #elapsed(since: number): number {
