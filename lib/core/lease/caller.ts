@@ -64,7 +64,19 @@ export interface Caller {
 
 /** A call that is waiting for one key. */
 export interface WaitingCall {
+  /** The key as the caller passed it, without the namespace. */
+  readonly key: string;
   readonly call: Caller;
   /** When the wait for this key began, in monotonic ms. */
   readonly since: number;
+}
+
+/** The reentrant calls that wait for their turn on a lease. `WaiterList` implements it, so they time out like other waiters. */
+export interface TurnQueue {
+  readonly size: number;
+  readonly errors: { createBusyError(call: Caller, since: number): Error };
+  enqueue(key: string, call: Caller): { readonly promise: Promise<void> };
+  dequeue(): { resolve(): void } | undefined;
+  rejectOverdue(): void;
+  rejectAll(error: unknown): void;
 }

@@ -4,9 +4,10 @@ import type { BackendClient } from '../backend/backend-client.js';
 import type { WaitStrategy } from '../backend/wait-strategy.js';
 import type { LostReason } from '../contract/errors.js';
 import type { OutageDetector } from '../backend/outage-detector.js';
-import type { Caller, WaitingCall } from './caller.js';
+import type { Caller, TurnQueue, WaitingCall } from './caller.js';
 import type { Telemetry } from '../diagnostics/telemetry.js';
 import type { StrictMode } from '../diagnostics/strict-mode.js';
+import type { WaiterCounts } from './waiter-counts.js';
 
 /**
  * Limits on the locks of one Locker, which cap its memory use. A call that exceeds a limit fails with LockQuotaError.
@@ -59,9 +60,9 @@ export interface LockerContext {
   /** `undefined` if `checkOrder` is off, which is the default in production. */
   readonly order: LockOrderChecker | undefined;
   readonly strict: StrictMode | undefined;
-  readonly counts: { held: number; waiting: number };
-  /** The part of `counts.waiting` that has `hasOwnQuota`. */
-  waitersWithOwnQuota: number;
+  readonly counts: { held: number };
+  readonly waiterCounts: WaiterCounts;
+  createTurnQueue(storeKey: string): TurnQueue;
   /** Returns the calls in the local queues of these keys. */
   findWaiters(storeKeys: ReadonlySet<string>): WaitingCall[];
   /** The upper limit on waits, except those of events. Infinite until the application begins to shut down. */

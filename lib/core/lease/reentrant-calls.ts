@@ -1,6 +1,5 @@
 import type { LockerContext } from './context.js';
-import type { Caller } from './caller.js';
-import { WaiterList } from './waiter-list.js';
+import type { Caller, TurnQueue } from './caller.js';
 
 interface RunningCall {
   readonly hasReentrantCalls: boolean;
@@ -11,7 +10,7 @@ interface RunningCall {
  * The reentrant calls on one lease. They run one at a time in FIFO order, or concurrently if the lease is a read lock.
  */
 export class ReentrantCalls {
-  readonly #waiters: WaiterList<void>;
+  readonly #waiters: TurnQueue;
   /** The number of calls whose turn has come, but that have no lease yet. */
   #startingCount = 0;
   readonly #running = new Set<RunningCall>();
@@ -22,7 +21,7 @@ export class ReentrantCalls {
     storeKey: string,
     private readonly allowsConcurrency: boolean,
   ) {
-    this.#waiters = new WaiterList(context, storeKey, () => undefined);
+    this.#waiters = context.createTurnQueue(storeKey);
   }
 
   get isIdle(): boolean {

@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import type { Settings } from '../contract/options.js';
 import type { HeldLease } from '../lease/held-lease.js';
-import type { Waiter } from '../lease/waiter-list.js';
+import type { Waiter } from '../queue/waiter-list.js';
 import type { KeyQueue } from '../queue/key-queue.js';
 import type { Clock } from '../time/clock.js';
 import { numberCalls } from './call-keys.js';

@@ -6,7 +6,7 @@ import type { Settings } from '../contract/options.js';
 import type { LockerContext } from '../lease/context.js';
 import { type ConfirmedGrant, hasHalfLeft, isProvisional, getHoldLengthMs } from '../lease/grant.js';
 import { HoldMonitor } from '../lease/hold-monitor.js';
-import type { Waiter, WaiterList } from '../lease/waiter-list.js';
+import type { Waiter, WaiterList } from './waiter-list.js';
 import { jittered } from '../time/retry.js';
 import { LazyAbort } from '../util/lazy-abort.js';
 import { FirstRequest } from './first-request.js';

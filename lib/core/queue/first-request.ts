@@ -1,8 +1,8 @@
 import { type Admission, PRIORITY } from '../backend/admission.js';
-import { AdmissionWait, recordDelayedAdmission, wasDelayedByAdmission } from '../lease/admission-wait.js';
+import { AdmissionWait, recordDelayedAdmission, wasDelayedByAdmission } from './admission-wait.js';
 import type { Caller } from '../lease/caller.js';
 import type { LockerContext } from '../lease/context.js';
-import type { WaiterList } from '../lease/waiter-list.js';
+import type { WaiterList } from './waiter-list.js';
 
 /** Takes an acquire loop through admission. The loop keeps its slot, also for retries, until the backend first replies. */
 export class FirstRequest<Granted> {

@@ -4,7 +4,7 @@ import { LockBackendError } from '../contract/errors.js';
 import { TIMEOUT_SHARES } from '../contract/timeout-shares.js';
 import type { LockerContext } from '../lease/context.js';
 import type { ClockReading } from '../lease/hold-monitor.js';
-import type { WaiterList } from '../lease/waiter-list.js';
+import type { WaiterList } from './waiter-list.js';
 
 /** The clocks at the start of an attempt, and what led to it. */
 export interface AttemptStart extends ClockReading {

@@ -10,7 +10,7 @@ import { loadBackend } from '../../../lib/backends/backend.loader.js';
 import { createClient } from '../../../lib/backends/mongodb/mongodb.url.js';
 import { parseRedisUrl } from '../../../lib/backends/redis/client/redis.url.js';
 import { parseServerUrl } from '../../../lib/backends/sql/config/sql.url.js';
-import { toRedisScheme } from '../../../lib/core/backend/valkey-scheme.js';
+import { toRedisScheme } from '../../../lib/backends/redis/client/valkey.scheme.js';
 
 const HOST = 'shop.example.invalid';
 const VERIFIED = { ssl: { rejectUnauthorized: true } };

@@ -1,5 +1,5 @@
 import type { RedisOptions } from 'ioredis';
-import { getNodeRedisAddress, type RedisAddress, toRedisAddress } from '../../../core/backend/redis-address.js';
+import { getNodeRedisAddress, type RedisAddress, toRedisAddress } from './redis.address.js';
 import { isNodeRedis } from './node-redis.duplicate.js';
 import type { RedisTarget } from './redis.target.js';
 

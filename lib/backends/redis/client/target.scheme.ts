@@ -1,4 +1,4 @@
-import { toRedisScheme } from '../../../core/backend/valkey-scheme.js';
+import { toRedisScheme } from './valkey.scheme.js';
 import { type RedisTarget, TARGET_OPTIONS } from './redis.target.js';
 
 /** Returns a copy with a Redis URL if the target has a Valkey URL, and otherwise the target itself. */

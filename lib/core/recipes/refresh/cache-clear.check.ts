@@ -1,4 +1,4 @@
-import { getNodeRedisAddress, usesRedisDatabase } from '../../backend/redis-address.js';
+import { findSharedDatabase } from '../../backend/shared-database.js';
 import { warn } from '../../warnings/warn.js';
 import { findStores } from './cache.stores.js';
 import type { LockerContext } from '../../lease/context.js';
@@ -25,11 +25,11 @@ export function warnIfClearDeletesLocks(cache: unknown, { backend, strict }: Loc
     const adapter = Object(store) as RedisAdapter;
     if (adapter.noNamespaceAffectsAll === undefined || adapter.namespace) continue;
     if (adapter.client?.isPubSubActive === undefined) continue;
-    const address = getNodeRedisAddress(adapter.client.options);
-    if (!usesRedisDatabase(backend, address)) continue;
+    const database = findSharedDatabase(backend, adapter.client.options);
+    if (database === undefined) continue;
     const message =
       'Calling clear() on the cache would delete held locks and job records, because the cache has no namespace and ' +
-      `shares the Redis database ${address.server}/${String(address.database)} with the locks. Give the cache a ` +
+      `shares the Redis database ${database} with the locks. Give the cache a ` +
       "`namespace`, as in createKeyv(url, { namespace: 'cache' }) from @keyv/redis, or move the cache to another database.";
     strict?.check('cache-clear-deletes-locks', message);
     if (!reportedAdapters.has(adapter)) warn('cache-clear-deletes-locks', message);

@@ -1,7 +1,7 @@
 import { loadBackend } from '../../../../lib/backends/backend.loader.js';
 import { redis, redisQuorum } from '../../../../lib/backends/redis/index.js';
-import { toRedisAddress, usesRedisDatabase } from '../../../../lib/core/backend/redis-address.js';
-import { toRedisScheme } from '../../../../lib/core/backend/valkey-scheme.js';
+import { findSharedDatabase } from '../../../../lib/core/backend/shared-database.js';
+import { toRedisScheme } from '../../../../lib/backends/redis/client/valkey.scheme.js';
 
 // These tests only parse URLs. A backend does not connect before its first request.
 
@@ -28,8 +28,8 @@ it.each(['redis://valkey:6379', 'valkey+unix://h', 'valkeyss://h', 'sqlite:valke
 it.each(['valkey', 'valkeys'])('knows the database of a %s:// URL, also in a quorum', (scheme) => {
   const targets = ['a', 'b', 'c'].map((host) => ({ url: `${scheme}://${host}/2` }));
   for (const backend of [redis({ url: `${scheme}://b/2` }), redisQuorum(targets)]) {
-    expect(usesRedisDatabase(backend, toRedisAddress({ host: 'b', db: 2 }))).toBe(true);
-    expect(usesRedisDatabase(backend, toRedisAddress({ host: 'b', db: 0 }))).toBe(false);
+    expect(findSharedDatabase(backend, { socket: { host: 'b' }, database: 2 })).toBe('b:6379/2');
+    expect(findSharedDatabase(backend, { socket: { host: 'b' }, database: 0 })).toBeUndefined();
   }
 });
 

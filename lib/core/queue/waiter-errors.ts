@@ -7,8 +7,8 @@ import {
   LockShutdownError,
   LockTimeoutError,
 } from '../contract/errors.js';
-import type { Caller } from './caller.js';
-import type { LockerContext } from './context.js';
+import type { Caller } from '../lease/caller.js';
+import type { LockerContext } from '../lease/context.js';
 
 const BUSY: Busy = { busy: true };
 
@@ -27,13 +27,13 @@ export class WaiterErrors {
   findRefusal({ isStopped, settings: { signal, hasOwnQuota } }: Caller, waitingForKey: number): Error | undefined {
     if (isStopped) return this.createShutdownError();
 
-    const { counts, quota, waitersWithOwnQuota } = this.context;
+    const { quota, waiterCounts } = this.context;
 
     if (waitingForKey >= quota.waitingPerKey && !hasOwnQuota) {
       return new LockQuotaError('callers waiting for this key', quota.waitingPerKey, this.#errorContext);
     }
 
-    if (counts.waiting - waitersWithOwnQuota >= quota.waiting && !hasOwnQuota) {
+    if (waiterCounts.inQuota >= quota.waiting && !hasOwnQuota) {
       return new LockQuotaError('callers waiting for locks', quota.waiting, this.#errorContext);
     }
 

@@ -1,6 +1,6 @@
 import { isOutage, LockBackendError, LockTimeoutError } from '../contract/errors.js';
 import type { AdmissionWait } from './admission-wait.js';
-import type { LockerContext } from './context.js';
+import type { LockerContext } from '../lease/context.js';
 
 const unansweredTimeouts = new WeakSet<object>();
 

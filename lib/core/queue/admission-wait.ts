@@ -11,8 +11,8 @@
  */
 
 import { LockBackendError } from '../contract/errors.js';
-import type { Caller, WaitingCall } from './caller.js';
-import type { LockerContext } from './context.js';
+import type { Caller, WaitingCall } from '../lease/caller.js';
+import type { LockerContext } from '../lease/context.js';
 
 /** When a call was last admitted after a wait, in monotonic ms. This also covers the call's further keys. */
 const admissionTimes = new WeakMap<Caller, number>();

@@ -1,11 +1,12 @@
 import { setMaxListeners } from 'node:events';
 import { type Busy, isBusy } from '../contract/backend.js';
 import type { ClockTimer } from '../time/clock.js';
-import type { LockerContext } from './context.js';
+import type { LockerContext } from '../lease/context.js';
 import { type LockBackendError, LockTimeoutError } from '../contract/errors.js';
 import { Fifo, type FifoEntry } from '../util/fifo.js';
 import type { AdmissionWait } from './admission-wait.js';
-import type { Caller, WaitingCall } from './caller.js';
+import type { Caller, WaitingCall } from '../lease/caller.js';
+import { WaiterCounts } from '../lease/waiter-counts.js';
 import { KeyRequests } from './key-requests.js';
 import type { Settings } from '../contract/options.js';
 import { type DescribeLocalHolder, WaiterErrors } from './waiter-errors.js';
@@ -29,7 +30,6 @@ export class Waiter<Granted> implements WaitingCall, FifoEntry<Waiter<Granted>> 
   readonly triesOnce: boolean;
 
   constructor(
-    /** The key as the caller passed it, without the namespace. */
     readonly key: string,
     readonly call: Caller,
     readonly since: number,
@@ -64,9 +64,9 @@ export class WaiterList<Granted> {
   readonly requests: KeyRequests;
   readonly errors: WaiterErrors;
   readonly #waiters = new Fifo<Waiter<Granted>>();
+  readonly #counts = new WaiterCounts();
   #timer: ClockTimer | undefined;
   #timerAt = Infinity;
-  #waitersWithOwnQuota = 0;
   #waitersThatTryOnce = 0;
 
   constructor(
@@ -99,7 +99,7 @@ export class WaiterList<Granted> {
    */
   enqueue(key: string, call: Caller): Waiter<Granted> {
     const { signal, batch } = call.settings;
-    const error = this.errors.findRefusal(call, this.size - this.#waitersWithOwnQuota);
+    const error = this.errors.findRefusal(call, this.#counts.inQuota);
     if (error) throw this.reportRefusal(call, error);
 
     const waiter = new Waiter<Granted>(key, call, this.context.clock.mono());
@@ -271,10 +271,8 @@ export class WaiterList<Granted> {
 
   #count({ settings, triesOnce }: Waiter<Granted>, change: 1 | -1): void {
     if (triesOnce) this.#waitersThatTryOnce += change;
-    this.context.counts.waiting += change;
-    if (!settings.hasOwnQuota) return;
-    this.#waitersWithOwnQuota += change;
-    this.context.waitersWithOwnQuota += change;
+    this.#counts.update(settings, change);
+    this.context.waiterCounts.update(settings, change);
   }
 
   #getHardDeadline(waiter: Waiter<Granted>): number {

@@ -3,6 +3,8 @@
  * except for the names of the loopback interface.
  */
 
+import { setSharedDatabaseFinder } from '../../../core/backend/shared-database.js';
+
 /** Identifies a Redis server and one of its databases. It never contains credentials. */
 export interface RedisAddress {
   readonly server: string;
@@ -30,18 +32,14 @@ export function getNodeRedisAddress(options: object | undefined): RedisAddress {
   return toRedisAddress({ ...socket, db: database });
 }
 
-/** A property, so that a tracing Proxy around the backend has it too. */
-const ADDRESSES = Symbol('addresses');
-
 /** Records the databases in which a backend keeps its locks. An unknown address is `undefined`. */
 export function registerRedisAddresses<Backend extends object>(
   backend: Backend,
   addresses: readonly (RedisAddress | undefined)[],
 ): Backend {
-  return Object.defineProperty(backend, ADDRESSES, { value: addresses });
-}
-
-export function usesRedisDatabase(backend: object, { server, database }: RedisAddress): boolean {
-  const addresses = ADDRESSES in backend ? (backend[ADDRESSES] as (RedisAddress | undefined)[]) : [];
-  return addresses.some((address) => address?.server === server && address.database === database);
+  return setSharedDatabaseFinder(backend, (nodeRedisOptions) => {
+    const { server, database } = getNodeRedisAddress(nodeRedisOptions);
+    const isShared = addresses.some((address) => address?.server === server && address.database === database);
+    return isShared ? `${server}/${String(database)}` : undefined;
+  });
 }
