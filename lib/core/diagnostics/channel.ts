@@ -126,6 +126,19 @@ export interface TickEvent extends LockEvent {
   readonly error?: unknown;
 }
 
+/**
+ * A run of a scheduled job has ended, also one from `runJob()`. Only one process publishes it. An attempt that is
+ * interrupted has no outcome, and no event.
+ */
+export interface RunEvent extends LockEvent {
+  /** `done`: the job returned. `failed`: it threw an error or was revoked. `givenUp`: three attempts did not finish. */
+  readonly outcome: 'done' | 'failed' | 'givenUp';
+  /** When the run was due. */
+  readonly tick: Date;
+  /** The error, unless `outcome` is `done`. */
+  readonly error?: unknown;
+}
+
 /** The event type of each channel in {@link lockChannels}. */
 export interface LockEvents {
   /** The wait of a call has ended. */
@@ -146,6 +159,8 @@ export interface LockEvents {
   readonly permits: PermitsEvent;
   /** A tick of a scheduled job did not run normally in this process. */
   readonly tick: TickEvent;
+  /** A run of a scheduled job has ended. */
+  readonly run: RunEvent;
   /** The locked handler of an event did not run. */
   readonly dropped: DroppedEvent;
 }
@@ -166,6 +181,7 @@ export const lockChannels: Channels = {
   trouble: createChannel('trouble'),
   permits: createChannel('permits'),
   tick: createChannel('tick'),
+  run: createChannel('run'),
   dropped: createChannel('dropped'),
 };
 

@@ -90,15 +90,16 @@ export class Telemetry {
   }
 
   /** Call this once for each run of a scheduled job that this process has ended or given up. */
-  runEnded(label: string, outcome: RunOutcome): void {
+  runEnded(label: string, outcome: RunOutcome, tick: number, error: unknown): void {
     const { locker, name, backend } = this.source;
     const source = { locker, name, backend, label };
+    if (lockChannels.run.hasSubscribers) lockChannels.run.publish({ ...source, outcome, tick: new Date(tick), error });
 
     for (const observer of this.#observers) {
       try {
         observer.onRunEnded?.(source, outcome);
-      } catch (error) {
-        this.backgroundError(label, error);
+      } catch (observerError) {
+        this.backgroundError(label, observerError);
       }
     }
   }

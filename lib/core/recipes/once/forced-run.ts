@@ -16,16 +16,29 @@ import type { JobRecord } from './job-record.js';
 import type { JobRuntime } from './job-runtime.js';
 import type { JobWork } from './pending-ticks.js';
 import { createLostError, executeRun, type RecordedRun, releaseUnlessStarted } from './recorded-run.js';
+import { publishOutcome } from './run-events.js';
 import { getNextField } from './schedule.js';
+import { reportUnrunTicks } from './unrun-ticks.js';
 
 /** Limits how long a forced run waits for the job's current run. By default, it waits for up to 24 h. */
 export type RunNowOptions = Pick<CallOptions, 'wait' | 'signal'>;
+
+interface ForcedRun extends RecordedRun {
+  readonly tick: number;
+  readonly interruptedRecord: JobRecord;
+}
 
 export async function forceRun(job: JobRuntime, options: RunNowOptions, work: JobWork): Promise<void> {
   const lease = await acquire(job, options);
   const run = await releaseUnlessStarted(lease, () => recordStart(job, lease, work));
   const { end, failure } = await executeRun(job, lease, run);
-  if (end === 'failed') job.context.telemetry.tick(job.label, 'failed', run.tick, 1, failure?.error);
+
+  if (end === 'done' || end === 'failed') {
+    // Not at the start, because an interruption restores the record, and the next run reports these ticks.
+    reportUnrunTicks(job, run.interruptedRecord, run.tick);
+    publishOutcome(job, end, run.tick, failure?.error);
+  }
+
   if (failure) throw failure.error;
 }
 
@@ -47,7 +60,7 @@ async function acquire({ definition, stopSignal }: JobRuntime, options: RunNowOp
   }
 }
 
-async function recordStart(job: JobRuntime, lease: HeldLease, work: JobWork): Promise<RecordedRun & { tick: number }> {
+async function recordStart(job: JobRuntime, lease: HeldLease, work: JobWork): Promise<ForcedRun> {
   const { text: previousText, record, now: since } = await job.records.read();
 
   // After a loss, the record may show the run of the next holder.

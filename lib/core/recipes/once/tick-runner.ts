@@ -31,6 +31,7 @@ import { keepOverdue, overtakesLateRun } from './late-runs.js';
 import { OpenRuns } from './open-runs.js';
 import { type JobWork, PendingTicks } from './pending-ticks.js';
 import { executeRun, type RecordedRun, releaseUnlessStarted, type RunResult } from './recorded-run.js';
+import { publishOutcome } from './run-events.js';
 import { getNextField } from './schedule.js';
 import { getNextFieldOfRun } from './schedule-change.js';
 import { reportUnrunTicks } from './unrun-ticks.js';
@@ -134,10 +135,12 @@ export class TickRunner {
   }
 
   #onRunEnd(ticks: PendingTicks, tick: number, { end, failure }: RunResult): void {
-    if (end === 'failed') this.#publishTick('failed', tick, 1, failure?.error);
-    // After any other end, the tick stays pending for the next holder, which may be this process.
-    if (end === 'done' || end === 'failed') ticks.settle(tick, failure);
     if (end === 'unfinished') this.job.context.telemetry.backgroundError(this.job.label, failure?.error);
+    // The tick stays pending for the next holder, which may be this process.
+    if (end === 'unfinished' || end === 'interrupted') return;
+
+    publishOutcome(this.job, end, tick, failure?.error);
+    ticks.settle(tick, failure);
   }
 
   /**
@@ -174,6 +177,8 @@ export class TickRunner {
     const started = { ...record, run, ...keepOverdue(record, next) };
     const text = await this.#replace(snapshot.text, started);
     if (text === undefined) return undefined;
+
+    reportUnrunTicks(this.job, record, tick);
     return {
       kind: 'scheduled',
       tick,
@@ -186,10 +191,6 @@ export class TickRunner {
       throttle: this.job.throttles.ends,
       callback: () => {
         if (hasUnsettledRun(record)) this.#publishTick('takenOver', tick);
-        // The tick of a late run has run, and that run has reported the ticks before it.
-        const reported =
-          lateRun?.tick === undefined ? record : { ...record, settled: Math.max(lateRun.tick, record.settled ?? 0) };
-        reportUnrunTicks(reported, tick, this.job.definition.schedule, (...event) => this.#publishTick(...event));
         return runInContext(() => runJobCallback(this.job, lease, tick, work));
       },
     };
@@ -204,7 +205,7 @@ export class TickRunner {
     };
     if ((await this.#replace(text, givenUpRecord)) === undefined) return;
     const what = `was given up for this tick: in ${String(MAX_ATTEMPTS)} attempts, its process died or lost the lock. Check whether the job crashes the process, or blocks the event loop for longer than its \`lease\`.`;
-    this.#publishTick('failed', tick, 1, new Error(`The job ${what}`));
+    publishOutcome(this.job, 'givenUp', tick, new Error(`The job ${what}`));
     this.#warn('job-given-up', what);
     this.#pendingTicks.settle(tick);
   }
@@ -213,8 +214,8 @@ export class TickRunner {
     return retryThrottled(this.job, () => this.job.records.replace(expected, record), { holdsLock: true });
   }
 
-  #publishTick(what: TickEvent['what'], tick: number, count = 1, error?: unknown): void {
-    this.job.context.telemetry.tick(this.job.label, what, tick, count, error);
+  #publishTick(what: TickEvent['what'], tick: number): void {
+    this.job.context.telemetry.tick(this.job.label, what, tick, 1, undefined);
   }
 
   #warn(id: 'job-early' | 'job-given-up', what: string): void {

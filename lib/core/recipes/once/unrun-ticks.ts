@@ -1,26 +1,22 @@
 import type { JobRecord } from './job-record.js';
-import type { Schedule } from './schedule.js';
+import type { JobRuntime } from './job-runtime.js';
 
 /** Limits the counting: a job that is due every second misses 86,400 ticks in one day of downtime. */
 const MAX_COUNTED_TICKS = 100;
-
-type TickReporter = (what: 'merged' | 'missed', newest: number, count: number) => void;
 
 /**
  * Reports the ticks between the last settled tick and `tick`, which is about to run. A tick is `merged` if it became
  * due during a run. Otherwise it is `missed`, because no process was there to run it.
  */
-export function reportUnrunTicks(
-  { settled, run, last, next }: JobRecord,
-  tick: number,
-  schedule: Schedule,
-  report: TickReporter,
-): void {
-  if (settled === undefined) return;
+export function reportUnrunTicks({ context, label, definition }: JobRuntime, record: JobRecord, tick: number): void {
+  const reportedUpTo = findReportedTime(record);
+  if (reportedUpTo === undefined) return;
+
+  const { schedule } = definition;
+  const { run, last } = record;
   const merged: number[] = [];
   const missed: number[] = [];
-  // After a change of the schedule, its ticks before `next` were never due.
-  const first = schedule.nextDue(run || next === undefined ? settled : Math.max(settled, next - 1));
+  const first = schedule.nextDue(reportedUpTo);
 
   for (let at = first; at !== undefined && at < tick; at = schedule.nextDue(at)) {
     const wasDuringRun = at <= (last?.ended ?? -Infinity) || at >= (run?.tick ?? Infinity);
@@ -30,6 +26,14 @@ export function reportUnrunTicks(
 
   for (const [what, ticks] of [['merged', merged] as const, ['missed', missed] as const]) {
     const newest = ticks.at(-1);
-    if (newest !== undefined) report(what, newest, ticks.length);
+    if (newest !== undefined) context.telemetry.tick(label, what, newest, ticks.length, undefined);
   }
+}
+
+/** Returns the time up to which every tick has run or has been reported, or `undefined` for a new job. */
+function findReportedTime({ settled, run, next }: JobRecord): number | undefined {
+  // The start of that run has reported the ticks before it. Its own tick has run only if it may still finish.
+  if (run?.tick !== undefined) return Math.max(settled ?? -Infinity, run.isLate ? run.tick : run.tick - 1);
+  // After a change of the schedule, its ticks before `next` were never due.
+  return settled === undefined || next === undefined ? settled : Math.max(settled, next - 1);
 }
