@@ -19,10 +19,10 @@ export function toLockerList(lockers: Locker | readonly Locker[]): Locker[] {
   return list;
 }
 
-/** Reports the calls of the Lockers to `onCall`. Calls `onDetach` once, after `close()` or when all of them have closed. */
+/** Reports the Lockers to `observer`. Calls `onDetach` once, after `close()` or when all of them have closed. */
 export function attach(
   lockers: readonly Locker[],
-  onCall: LockerObserver['onCall'],
+  observer: Omit<LockerObserver, 'onClose'>,
   onDetach: () => void,
 ): LockInstrumentation {
   const removers = new Map<Locker, () => void>();
@@ -34,7 +34,13 @@ export function attach(
 
   for (const locker of lockers) {
     if (locker.isClosed) continue;
-    removers.set(locker, getProbe(locker).context.telemetry.addObserver({ onCall, onClose: () => detach(locker) }));
+
+    const remove = getProbe(locker).context.telemetry.addObserver({
+      onCall: (source, settings) => observer.onCall(source, settings),
+      onRunEnded: (source, outcome) => observer.onRunEnded?.(source, outcome),
+      onClose: () => detach(locker),
+    });
+    removers.set(locker, remove);
   }
 
   if (removers.size === 0) onDetach();

@@ -3,8 +3,6 @@
  * Prometheus names follow OpenTelemetry's rules for Prometheus, although its exporter for Node omits `_seconds`.
  */
 
-import type { LostReason } from '../../core/contract/errors.js';
-
 export interface MetricDefinition {
   readonly description: string;
   readonly labelNames: readonly string[];
@@ -19,6 +17,7 @@ export const COUNTERS = {
   calls: { description: 'Calls that requested a lock, whether granted or refused.', labelNames: LOCK_LABELS },
   refused: { description: 'Calls that did not get their lock.', labelNames: [...LOCK_LABELS, 'code'] },
   lost: { description: 'Leases that ended before their holder released them.', labelNames: [...LOCK_LABELS, 'reason'] },
+  'job.runs': { description: 'Runs of scheduled jobs that this process has ended.', labelNames: ['backend', 'lock', 'outcome'] },
 } satisfies Record<string, MetricDefinition>;
 
 export const HISTOGRAMS = {
@@ -55,18 +54,6 @@ export type GaugeName = keyof typeof GAUGES;
 
 /** In seconds: from a local handover to a long job. The default `wait` of 15 s has its own bucket. */
 export const DEFAULT_BUCKETS = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 15, 30, 60, 300, 1800];
-
-/** The values of `code` that start at zero. Codes of programming errors, such as `LOCK_USAGE`, appear when they occur. */
-export const REFUSAL_CODES = [
-  'LOCK_BUSY',
-  'LOCK_TIMEOUT',
-  'LOCK_ABORTED',
-  'LOCK_BACKEND',
-  'LOCK_QUOTA',
-  'LOCK_SHUTDOWN',
-];
-
-export const LOST_REASONS: readonly LostReason[] = ['expired', 'taken', 'session', 'forced', 'maxHold', 'shutdown'];
 
 /** Creates one instrument for each definition. */
 export function createInstruments<Name extends string, Instrument>(

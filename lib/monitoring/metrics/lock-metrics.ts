@@ -7,16 +7,20 @@
  */
 
 import type { Settings } from '../../core/contract/options.js';
+import type { LostReason } from '../../core/contract/errors.js';
 import type { LockEvent } from '../../core/diagnostics/channel.js';
 import { getProbe } from '../../core/locker-probe.js';
-import type { CallObserver } from '../../core/diagnostics/observed-call.js';
+import type { CallObserver, RunOutcome } from '../../core/diagnostics/observed-call.js';
 import type { Locker } from '../../core/locker.js';
 import { getBacklog, getLocalBacklog } from '../../nest/messages/backlog.js';
 import { BackendStatus } from '../backend-status.js';
 import { isRoutineRefusal, type LockLabels, toLockLabels } from '../labels.js';
-import { type CounterName, type GaugeName, type HistogramName, LOST_REASONS, REFUSAL_CODES } from './definitions.js';
+import type { CounterName, GaugeName, HistogramName } from './definitions.js';
 import { LabelRegistry } from './label-registry.js';
 import type { MetricsSettings } from './metrics.options.js';
+
+const ALERTED_LOSSES: readonly LostReason[] = ['expired', 'taken', 'session'];
+const ALERTED_OUTCOMES: readonly RunOutcome[] = ['failed', 'givenUp'];
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -24,8 +28,6 @@ type Labels = Readonly<Record<string, string>>;
 export interface MetricSink {
   add(name: CounterName, labels: Labels, value: number): void;
   record(name: HistogramName, labels: Labels, seconds: number): void;
-  /** Creates empty histograms for these labels, if the library can. */
-  initialiseHistograms?(labels: Labels): void;
 }
 
 export interface GaugeValue {
@@ -50,7 +52,7 @@ export class LockMetrics {
     for (const labels of [...declared, ...known]) this.#labels.declare(labels);
   }
 
-  observeCall({ name }: LockEvent, settings: Settings): CallObserver {
+  onCall({ name }: LockEvent, settings: Settings): CallObserver {
     const { sink } = this;
     const labels = this.#resolve(name, settings);
     const isTimed = labels.role !== 'leader';
@@ -68,6 +70,11 @@ export class LockMetrics {
         if (isTimed && !isUnused) sink.record('hold.duration', labels, heldMs / 1000);
       },
     };
+  }
+
+  onRunEnded({ name, label }: LockEvent, outcome: RunOutcome): void {
+    const labels = withoutRole(this.#resolve(name, { label, role: 'job' }));
+    this.sink.add('job.runs', { ...labels, outcome }, 1);
   }
 
   /** Never rejects, and waits for the backend for a limited time only. See {@link BackendStatus}. */
@@ -142,17 +149,21 @@ export class LockMetrics {
     return this.#labels.resolve(toLockLabels(backend, settings));
   }
 
-  /** A series that first appears with the value 1 shows no increase, so an alert would miss its first event. */
+  /**
+   * A series that first appears with the value 1 shows no increase, so an alert would miss its first event. Hosted
+   * monitoring bills for each series, so only the calls and the counters of the manual's alerts start at zero.
+   */
   #initialise(labels: LockLabels): void {
     const { sink } = this;
+    const code = 'LOCK_TIMEOUT';
+
     sink.add('calls', labels, 0);
+    if (!isRoutineRefusal(labels.role, code)) sink.add('refused', { ...labels, code }, 0);
+    for (const reason of ALERTED_LOSSES) sink.add('lost', { ...labels, reason }, 0);
 
-    for (const code of REFUSAL_CODES) {
-      if (!isRoutineRefusal(labels.role, code)) sink.add('refused', { ...labels, code }, 0);
+    if (labels.role === 'job') {
+      for (const outcome of ALERTED_OUTCOMES) sink.add('job.runs', { ...withoutRole(labels), outcome }, 0);
     }
-
-    for (const reason of LOST_REASONS) sink.add('lost', { ...labels, reason }, 0);
-    if (labels.role !== 'leader') sink.initialiseHistograms?.(labels);
   }
 }
 

@@ -67,7 +67,8 @@ export function instrument(
   }
 
   if (hasSpans) {
-    parts.push(attach(lockers, traceCalls(tracerProvider.getTracer(SCOPE), attributes), () => undefined));
+    const onCall = traceCalls(tracerProvider.getTracer(SCOPE), attributes);
+    parts.push(attach(lockers, { onCall }, () => undefined));
   }
 
   return {

@@ -37,7 +37,7 @@ export function recordMetrics(
     for (const stop of Object.values(stoppers)) stop();
   };
 
-  return attach(lockers, (source, call) => metrics.observeCall(source, call), stopGauges);
+  return attach(lockers, metrics, stopGauges);
 }
 
 /**

@@ -80,9 +80,6 @@ export function registerMetrics(
   const sink: MetricSink = {
     add: (id, labels, value) => counters[id].inc(labels, value),
     record: (id, labels, seconds) => histograms[id].observe(labels, seconds),
-    initialiseHistograms(labels) {
-      for (const histogram of Object.values(histograms)) histogram.zero(labels);
-    },
   };
   const metrics = new LockMetrics(lockers, sink, settings, declared);
   const gauges = createInstruments(
@@ -115,5 +112,5 @@ export function registerMetrics(
     }
   };
 
-  return attach(lockers, (source, call) => metrics.observeCall(source, call), unregister);
+  return attach(lockers, metrics, unregister);
 }

@@ -19,8 +19,8 @@ import type { PrometheusRegistry } from './prometheus.registry.js';
  * - The overdue time covers the jobs that this process schedules, whichever process runs them.
  * - Only the overdue time and `backend_up` need the backend. Each process reads them at most every 10 s, for up to 100 jobs
  *   at a time, and a scrape waits at most 0.5 s for the reply.
- * - The counters, histograms and lease gauges of every decorator start at zero. OpenTelemetry has no empty histograms, so
- *   its histograms appear with the first call.
+ * - For each decorator, the calls, the lease gauges and the counters of the manual's alerts start at zero: timeouts, leases
+ *   lost as `expired`, `taken` or `session`, and runs that failed or were given up. Other series appear with their first event.
  */
 @Module({})
 export class LockPrometheusModule {

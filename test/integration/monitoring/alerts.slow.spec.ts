@@ -37,22 +37,44 @@ function createOpenTelemetry() {
   };
 }
 
-it.each([
+const section =
+  /^## Alerts worth setting\n(.*?)^## /ms.exec(readFileSync('docs/operations/monitoring.md', 'utf8'))?.[1] ?? '';
+const alerts = section
+  .split('\n')
+  .filter((line) => line.startsWith('|'))
+  .join('\n');
+
+describe.each([
   ['prom-client', createPromClient],
   ["OpenTelemetry's Prometheus exporter", createOpenTelemetry],
-])("%s exports a series for each of the manual's alerts", async (_name, createExporter) => {
-  const section =
-    /^## Alerts worth setting\n(.*?)^## /ms.exec(readFileSync('docs/operations/monitoring.md', 'utf8'))?.[1] ?? '';
-  // A plain name, or the regular expression of a `__name__` matcher.
-  const names = section
-    .split('\n')
-    .filter((line) => line.startsWith('|'))
-    .flatMap((row) => row.match(/nestjs_locked_\w+(\(\w+\)\?)?/g) ?? []);
-  expect(names.length).toBeGreaterThanOrEqual(7);
+])('%s, before the first call', (_name, createExporter) => {
+  let lines: string[];
 
-  const { module, scrape } = createExporter();
-  const app = await boot({ imports: [module, ScheduleModule.forRoot()], providers: [Tasks] });
-  const text = await scrape();
-  await app.close();
-  expect(names.filter((name) => !new RegExp(`^${name}\\{`, 'm').test(text))).toEqual([]);
+  beforeAll(async () => {
+    const { module, scrape } = createExporter();
+    const app = await boot({ imports: [module, ScheduleModule.forRoot()], providers: [Tasks] });
+    lines = (await scrape()).split('\n');
+    await app.close();
+  });
+
+  it("exports a series for each of the manual's alerts", () => {
+    // A plain name, or the regular expression of a `__name__` matcher.
+    const names = alerts.match(/nestjs_locked_\w+(\(\w+\)\?)?/g) ?? [];
+    expect(names.length).toBeGreaterThanOrEqual(7);
+    expect(names.filter((name) => !lines.some((line) => new RegExp(`^${name}\\{`).test(line)))).toEqual([]);
+  });
+
+  it('starts each counter that an alert selects at zero, so that its first event is an increase', () => {
+    const selected = [...alerts.matchAll(/(nestjs_locked_\w+_total)\{(\w+)=~?"(.*?)"\}/g)].flatMap(
+      ([, name = '', label = '', values = '']) => values.split('\\|').map((value) => `^${name}\\{.*${label}="${value}".* 0$`),
+    );
+    expect(new Set(selected).size).toBe(6);
+    expect(selected.filter((pattern) => !lines.some((line) => new RegExp(pattern).test(line)))).toEqual([]);
+  });
+
+  it.each(['order', 'daily-report', 'feed'])('prints at most 12 lines for the method with the lock %s', (lock) => {
+    const own = lines.filter((line) => line.includes(`lock="${lock}"`));
+    expect(own.length).toBeGreaterThan(0);
+    expect(own.length).toBeLessThanOrEqual(12);
+  });
 });

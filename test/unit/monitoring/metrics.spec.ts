@@ -117,6 +117,46 @@ describe.each(EXPORTERS)('metrics with %s', (_name, createExporter) => {
     expect(fixture.backend.calls.slice(requests).map(({ operation }) => operation)).toEqual(['ping', 'readMark']);
   });
 
+  test('counts the runs of a job by their outcome', async () => {
+    exporter.attach(fixture.locker);
+    const job = fixture.locker.job('settle', every(60_000), { label: 'settle' });
+    const fail = () => Promise.reject(new Error('The bank is down.'));
+    await job.ring(() => 1);
+    await advance(60_000);
+    await failure(job.ring(fail));
+    await failure(job.runNow(fail));
+    await job.runNow(() => 1);
+    await job.runNow(() => 1);
+    // Neither a tick that is already settled nor `once()` is a run of a job.
+    await job.ring(() => 1);
+    await fixture.locker.once('seed', { label: 'settle' }, () => 1);
+
+    const scrape = await exporter.scrape();
+    const count = (outcome: string) => scrape.values('job_runs_total', { backend: 'ledger', lock: 'settle', outcome });
+    expect(['done', 'failed', 'givenUp'].map(count)).toEqual([[3], [2], [0]]);
+  });
+
+  test('starts the series that the alerts need at zero, and adds the others when they occur', async () => {
+    exporter.attach(fixture.locker, { knownLabels: [label] });
+    const unused = (await exporter.scrape()).samples.filter(({ labels }) => labels['lock'] === label);
+    expect(unused.map(({ name, labels, value }) => [name, labels['code'] ?? labels['reason'], value])).toEqual([
+      ['calls_total', undefined, 0],
+      ['refused_total', 'LOCK_TIMEOUT', 0],
+      ['lost_total', 'expired', 0],
+      ['lost_total', 'taken', 0],
+      ['lost_total', 'session', 0],
+      ['held', undefined, 0],
+      ['waiting', undefined, 0],
+      ['oldest_hold_seconds', undefined, 0],
+    ]);
+
+    await fixture.createLocker().acquire('order:1');
+    await failure(fixture.locker.using('order:1', { label, wait: 0 }, () => 1));
+    const used = await exporter.scrape();
+    expect(used.values('refused_total', { code: 'LOCK_BUSY' })).toEqual([1]);
+    expect(used.values('wait_duration_seconds_count')).toEqual([1]);
+  });
+
   test('reads many jobs in turns', async () => {
     exporter.attach(fixture.locker, { maxLabels: 200 });
     for (let i = 0; i < 150; i++) fixture.locker.job(`job:${i}`, every(60_000), { label: `job ${i}` });
@@ -213,11 +253,11 @@ describe('a prom-client registry', () => {
     expect(registry.getMetricsAsArray()).toEqual([]);
   });
 
-  test('has empty histograms for a known label, and escapes that label', async () => {
+  test('escapes a known label', async () => {
     const registry = new Registry();
     registerLockMetrics(new Fixture().locker, { registry, knownLabels: ['a"\n'] });
     expect(await registry.metrics()).toContain(
-      'nestjs_locked_wait_duration_seconds_count{backend="default",lock="a\\"\\n",role="call"} 0\n',
+      'nestjs_locked_calls_total{backend="default",lock="a\\"\\n",role="call"} 0\n',
     );
   });
 
