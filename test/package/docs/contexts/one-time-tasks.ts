@@ -2,3 +2,4 @@
 export * from './any.js';
 
 export const seed = (): Promise<void> => Promise.resolve();
+export const sendReport = (_day: string): Promise<void> => Promise.resolve();
