@@ -17,7 +17,10 @@ export const COUNTERS = {
   calls: { description: 'Calls that requested a lock, whether granted or refused.', labelNames: LOCK_LABELS },
   refused: { description: 'Calls that did not get their lock.', labelNames: [...LOCK_LABELS, 'code'] },
   lost: { description: 'Leases that ended before their holder released them.', labelNames: [...LOCK_LABELS, 'reason'] },
-  'job.runs': { description: 'Runs of scheduled jobs that this process has ended.', labelNames: ['backend', 'lock', 'outcome'] },
+  'job.runs': {
+    description: 'Runs of scheduled jobs that this process has ended.',
+    labelNames: ['backend', 'lock', 'outcome'],
+  },
 } satisfies Record<string, MetricDefinition>;
 
 export const HISTOGRAMS = {

@@ -66,7 +66,8 @@ describe.each([
 
   it('starts each counter that an alert selects at zero, so that its first event is an increase', () => {
     const selected = [...alerts.matchAll(/(nestjs_locked_\w+_total)\{(\w+)=~?"(.*?)"\}/g)].flatMap(
-      ([, name = '', label = '', values = '']) => values.split('\\|').map((value) => `^${name}\\{.*${label}="${value}".* 0$`),
+      ([, name = '', label = '', values = '']) =>
+        values.split('\\|').map((value) => `^${name}\\{.*${label}="${value}".* 0$`),
     );
     expect(new Set(selected).size).toBe(6);
     expect(selected.filter((pattern) => !lines.some((line) => new RegExp(pattern).test(line)))).toEqual([]);
