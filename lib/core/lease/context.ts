@@ -45,10 +45,14 @@ export interface IncidentListener<Lease = object> {
   onTicksSkipped(lease: Lease, cause: SkipCause): void;
   /** The holder of this lease skips a tick, because the last attempt at it has outlasted `maxHold`. */
   onLastAttemptLate(lease: Lease): void;
+  /** This process has left the first tick of a job because of `pauseJob()`. */
+  onJobPaused(storeKey: string, reason: string): void;
 }
 
 /** The services and counters shared by all local queues and leases of one Locker. */
 export interface LockerContext {
+  /** The `instance` option. */
+  readonly instance: string;
   readonly backend: { readonly name: string };
   readonly client: BackendClient;
   readonly waitStrategy: WaitStrategy;

@@ -34,6 +34,7 @@ type Kind =
   | 'runs left behind'
   | 'skipped ticks'
   | 'unfinished ticks'
+  | 'paused jobs'
   | 'reporting failures';
 
 const LOSS_ADVICE: Readonly<Record<LostReason, string>> = {
@@ -136,6 +137,14 @@ export class IncidentLog {
 
     this.#warn(
       `This process skips a tick of the job ${quote(storeKey)}, because the last of three attempts has outlasted \`maxHold\`, and its end is not recorded. If the job is only slow, raise \`maxHold\`. Otherwise, check whether it hangs or crashes its process.`,
+    );
+  }
+
+  logPausedJob(storeKey: string, reason: string): void {
+    if (!this.#limiter.admit('paused jobs', storeKey)) return;
+
+    this.#warn(
+      `The job ${quote(storeKey)} is paused, with the reason ${quote(reason)}. Its latest tick runs after resumeJob().`,
     );
   }
 

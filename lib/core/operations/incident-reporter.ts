@@ -64,6 +64,10 @@ export class IncidentReporter implements IncidentListener<HeldLease> {
     this.log?.logLateLastAttempt(lease);
   }
 
+  onJobPaused(storeKey: string, reason: string): void {
+    this.log?.logPausedJob(storeKey, reason);
+  }
+
   /** Reports how many lines the rate limits have omitted. */
   flush(): void {
     this.log?.flush();

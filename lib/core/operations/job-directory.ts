@@ -1,5 +1,6 @@
 import type { BackendClient } from '../backend/backend-client.js';
 import { isLockError } from '../contract/errors.js';
+import { JobFactsRepository } from '../recipes/once/job-facts.repository.js';
 import { parseJobRecord } from '../recipes/once/job-record.js';
 import { toJobStatus } from '../recipes/once/job.status.js';
 import type { Clock, ClockTimer } from '../time/clock.js';
@@ -80,11 +81,13 @@ export class JobDirectory {
     const { text, now } = await this.client.readMark(key);
 
     try {
-      return { key, method, ...toJobStatus({ record: parseJobRecord(key, text), text, now }), error: undefined };
+      const record = parseJobRecord(key, text);
+      const { facts } = await new JobFactsRepository(this.client, key).read();
+      return { key, method, ...toJobStatus({ record, text, now }, facts), error: undefined };
     } catch (error) {
       // One invalid record must not hide the other jobs.
       if (!isLockError(error)) throw error;
-      return { key, method, ...toJobStatus({ record: {}, text, now }), error: error.message };
+      return { key, method, ...toJobStatus({ record: {}, text, now }, {}), error: error.message };
     }
   }
 }

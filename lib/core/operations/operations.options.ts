@@ -1,11 +1,11 @@
-/* Validates the arguments of `list()`, `inspect()`, `revoke()`, `jobs()` and `forgetJob()`. */
+/* Validates the arguments of `list()`, `inspect()`, `revoke()`, and of the methods that operate jobs. */
 
 import { LockOptionsError } from '../contract/errors.js';
 import { MAX_KEY_BYTES, toStoreKey } from '../contract/key.js';
 import { assertKnownOptions, parseInteger } from '../contract/option-checks.js';
 import type { Settings } from '../contract/options.js';
 import { prepare } from '../contract/prepare.js';
-import type { KeyScope, ListOptions, RevokeOptions } from './lock-info.js';
+import type { KeyScope, ListOptions, PauseJobOptions, RevokeOptions } from './lock-info.js';
 import type { Revocation } from './revoker.js';
 
 const DEFAULT_LIMIT = 1_000;
@@ -64,6 +64,16 @@ export function parseRevocation(key: string, options: RevokeOptions, defaults: S
     id,
     reason: parseReason(reason),
   };
+}
+
+export function parsePause(
+  key: string,
+  options: PauseJobOptions | undefined,
+  defaults: Settings,
+): { storeKey: string; reason: string } {
+  assertKnownOptions(options ?? {}, ['namespace', 'reason']);
+  const { reason, ...scope } = { ...options };
+  return { storeKey: parseKey(key, scope, defaults), reason: parseReason(reason) };
 }
 
 export function parseReason(reason: unknown): string {

@@ -62,6 +62,10 @@ export class RecipeRegistry {
     return job;
   }
 
+  findJob(storeKey: string): Job | undefined {
+    return this.#jobs.get(storeKey);
+  }
+
   /** Returns the full key and the label of each job that this process has scheduled. */
   listJobs(): { readonly key: string; readonly label: string }[] {
     return [...this.#jobs].map(([key, job]) => ({ key, label: this.#jobLabels.get(job) ?? '' }));

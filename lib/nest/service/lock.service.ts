@@ -93,6 +93,10 @@ export class LockService {
   readonly invalidate: Locker['invalidate'];
   /** {@inheritDoc Locker.jobStatus} */
   readonly jobStatus: Locker['jobStatus'];
+  /** {@inheritDoc Locker.pauseJob} */
+  readonly pauseJob: Locker['pauseJob'];
+  /** {@inheritDoc Locker.resumeJob} */
+  readonly resumeJob: Locker['resumeJob'];
   /** {@inheritDoc Locker.list} */
   readonly list: Locker['list'];
   /** {@inheritDoc Locker.inspect} */
@@ -170,6 +174,8 @@ export class LockService {
     this.refresh = locker.refresh.bind(locker);
     this.invalidate = locker.invalidate.bind(locker);
     this.jobStatus = locker.jobStatus.bind(locker);
+    this.pauseJob = locker.pauseJob.bind(locker);
+    this.resumeJob = locker.resumeJob.bind(locker);
     this.list = locker.list.bind(locker);
     this.inspect = locker.inspect.bind(locker);
     this.revoke = locker.revoke.bind(locker);

@@ -45,6 +45,11 @@ export class FakeLocker extends Locker {
     return job;
   }
 
+  /** A test can pause a job before it calls the job's method, and without providing its class. */
+  protected override assertScheduledJob(): Promise<void> {
+    return Promise.resolve();
+  }
+
   override acquire(key: string, options?: CallOptions): Promise<Lease>;
   override acquire(keys: readonly string[], options?: CallOptions): Promise<LeaseSet>;
   override async acquire(keys: Keys, options?: CallOptions): Promise<Lease | LeaseSet> {

@@ -12,11 +12,13 @@ import { prepare } from '../../contract/prepare.js';
 import type { HeldLease } from '../../lease/held-lease.js';
 import { forwardAbort } from '../../util/forward-abort.js';
 import { runJobCallback } from './job-callback.js';
+import type { JobFacts } from './job-facts.js';
 import type { JobRecord } from './job-record.js';
 import type { JobRuntime } from './job-runtime.js';
 import type { JobWork } from './pending-ticks.js';
 import { createLostError, executeRun, type RecordedRun, releaseUnlessStarted } from './recorded-run.js';
 import { publishOutcome } from './run-events.js';
+import { RunFactsWriter } from './run-facts.js';
 import { getNextField } from './schedule.js';
 import { reportUnrunTicks } from './unrun-ticks.js';
 
@@ -26,6 +28,7 @@ export type RunNowOptions = Pick<CallOptions, 'wait' | 'signal'>;
 interface ForcedRun extends RecordedRun {
   readonly tick: number;
   readonly interruptedRecord: JobRecord;
+  readonly knownFacts: JobFacts;
 }
 
 export async function forceRun(job: JobRuntime, options: RunNowOptions, work: JobWork): Promise<void> {
@@ -35,7 +38,7 @@ export async function forceRun(job: JobRuntime, options: RunNowOptions, work: Jo
 
   if (end === 'done' || end === 'failed') {
     // Not at the start, because an interruption restores the record, and the next run reports these ticks.
-    reportUnrunTicks(job, run.interruptedRecord, run.tick);
+    reportUnrunTicks(job, run.interruptedRecord, run.tick, run.knownFacts);
     publishOutcome(job, end, run.tick, failure?.error);
   }
 
@@ -61,7 +64,7 @@ async function acquire({ definition, stopSignal }: JobRuntime, options: RunNowOp
 }
 
 async function recordStart(job: JobRuntime, lease: HeldLease, work: JobWork): Promise<ForcedRun> {
-  const { text: previousText, record, now: since } = await job.records.read();
+  const [{ text: previousText, record, now: since }, known] = await Promise.all([job.records.read(), job.facts.read()]);
 
   // After a loss, the record may show the run of the next holder.
   if (!lease.isSafe) {
@@ -94,6 +97,8 @@ async function recordStart(job: JobRuntime, lease: HeldLease, work: JobWork): Pr
     since,
     text,
     interruptedRecord: before,
+    knownFacts: known.facts,
+    facts: new RunFactsWriter(job, record, since, known),
     getSettledRecord: (ended, outcome) => ({ settled, last: { tick, since, ended, outcome }, ...next }),
     callback: () => runJobCallback(job, lease, tick, work),
   };

@@ -1,5 +1,6 @@
 import type { LockerContext } from '../../lease/context.js';
 import type { Candidacy, RetryLoop } from '../retry-loop.js';
+import type { JobFactsRepository } from './job-facts.repository.js';
 import type { JobRecordRepository } from './job-record.repository.js';
 import type { JobThrottles } from './job-throttle.js';
 import type { Schedule } from './schedule.js';
@@ -18,6 +19,7 @@ export interface JobRuntime {
   readonly key: string;
   readonly label: string;
   readonly records: JobRecordRepository;
+  readonly facts: JobFactsRepository;
   readonly retryLoop: RetryLoop;
   readonly throttles: JobThrottles;
   /** Aborts when the job is stopped. */

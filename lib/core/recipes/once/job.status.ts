@@ -1,3 +1,4 @@
+import { addEnd, findOrigin, getActivePause, type JobFacts } from './job-facts.js';
 import type { EndedRun } from './job-record.js';
 import type { JobRecordSnapshot } from './job-record.repository.js';
 
@@ -13,10 +14,20 @@ export interface JobStatus {
   /** When the next run is due. `undefined` if the schedule has no more ticks, or no process has started the job yet. */
   readonly nextDue: Date | undefined;
   /**
-   * How late the next run is in ms, or 0 if it is not due yet. A value that keeps growing means that the job has
-   * stopped running.
+   * How late the next run is in ms, or 0 if it is not due yet or the job is paused. A value that keeps growing means that
+   * the job has stopped running.
    */
   readonly overdueMs: number;
+  /** The period of an `@Interval` job, which can be overdue for this long although it is healthy. */
+  readonly intervalMs: number | undefined;
+  /** When the last successful run ended, or `undefined` if there is none. */
+  readonly lastSuccess: Date | undefined;
+  /** The last error that a scheduled job has thrown. It stays after a success. */
+  readonly lastError: JobError | undefined;
+  /** For how many ms every run has failed or was given up. 0 if the last run has succeeded, or there is none. */
+  readonly failingMs: number;
+  /** Set from `pauseJob()` until `resumeJob()`. */
+  readonly paused: JobPause | undefined;
 }
 
 /** A finished run of a scheduled job or of `once()`. */
@@ -32,17 +43,57 @@ export interface JobRun {
    * died or lost the lock.
    */
   readonly outcome: EndedRun['outcome'];
+  /** The `instance` option of the run's process. `undefined` for `once()`, and for a process of version 1.10.0. */
+  readonly instance: string | undefined;
+  /** The host name of that process. */
+  readonly host: string | undefined;
+  /** The process ID on that host. */
+  readonly pid: number | undefined;
 }
 
-export function toJobStatus({ record: { last, run, next }, now }: JobRecordSnapshot): JobStatus {
-  const toRunStart = ({ tick, since }: { readonly tick?: number; readonly since: number }) => ({
-    tick: tick === undefined ? undefined : new Date(tick),
-    startedAt: new Date(since),
-  });
+/** An error of a job. Its message is not stored, because it can contain personal data. */
+export interface JobError {
+  /** The name of the error or of its class. For a thrown value that is no object, its type, such as `string`. */
+  readonly name: string;
+  /** The error's `code`, if it is a number or a single word, such as `ECONNREFUSED`. */
+  readonly code: string | undefined;
+  /** When the failed run ended. */
+  readonly at: Date;
+}
+
+/** A pause of a job. */
+export interface JobPause {
+  /** When the job was paused. */
+  readonly since: Date;
+  /** The reason that was passed to `pauseJob()`. */
+  readonly reason: string;
+}
+
+export function toJobStatus({ record: { last, run, next }, now }: JobRecordSnapshot, stored: JobFacts): JobStatus {
+  const facts = last ? addEnd(stored, last) : stored;
+  const { lastError, failingSince = last?.ended ?? now } = facts;
+  const pause = getActivePause(facts);
+  // The ticks of a pause only become due when it ends.
+  const dueSince = Math.max(next ?? Infinity, facts.pause?.until ?? -Infinity);
+
+  const toRunStart = ({ tick, since }: { readonly tick?: number; readonly since: number }) => {
+    const { instance, host, pid } = findOrigin(facts, since) ?? {};
+    return { tick: toDate(tick), startedAt: new Date(since), instance, host, pid };
+  };
+
   return {
     lastRun: last && { ...toRunStart(last), endedAt: new Date(last.ended), outcome: last.outcome },
     running: run && toRunStart(run),
-    nextDue: next === undefined ? undefined : new Date(next),
-    overdueMs: Math.max(0, now - (next ?? Infinity)),
+    nextDue: toDate(next),
+    overdueMs: pause ? 0 : Math.max(0, now - dueSince),
+    intervalMs: facts.intervalMs,
+    lastSuccess: toDate(facts.lastSuccess),
+    lastError: lastError && { name: lastError.name, code: lastError.code, at: new Date(lastError.at) },
+    failingMs: last && last.outcome !== 'done' ? Math.max(0, now - failingSince) : 0,
+    paused: pause && { since: new Date(pause.since), reason: pause.reason },
   };
+}
+
+function toDate(time: number | undefined): Date | undefined {
+  return time === undefined ? undefined : new Date(time);
 }

@@ -6,10 +6,12 @@ import { LockShutdownError, LockUsageError } from '../../contract/errors.js';
 import { RetryLoop } from '../retry-loop.js';
 import { forceRun, type RunNowOptions } from './forced-run.js';
 import { type JobDefinition, type JobRuntime, retryThrottled } from './job-runtime.js';
+import { JobFactsRepository } from './job-facts.repository.js';
 import { type JobRecordSnapshot, JobRecordRepository } from './job-record.repository.js';
 import type { JobThrottles } from './job-throttle.js';
 import { getNextField, type Schedule } from './schedule.js';
 import { findMovedTick, findTickToCatchUp, RecordCorrector } from './schedule-change.js';
+import type { TickTrigger } from './pause-watch.js';
 import type { JobWork } from './pending-ticks.js';
 import { MAX_CLOCK_AHEAD_MS, TickRunner } from './tick-runner.js';
 
@@ -45,7 +47,8 @@ export class Job {
     setMaxListeners(0, stopSignal);
     const retryLoop = new RetryLoop(context, label, stopSignal);
     const records = new JobRecordRepository(context, key);
-    this.#runtime = { context, locker, key, label, definition, records, retryLoop, throttles, stopSignal };
+    const facts = new JobFactsRepository(context.client, key);
+    this.#runtime = { context, locker, key, label, definition, records, facts, retryLoop, throttles, stopSignal };
     this.#runner = new TickRunner(this.#runtime);
     this.#corrector = new RecordCorrector(this.#runtime);
   }
@@ -75,6 +78,16 @@ export class Job {
     this.#runner.openRuns.hasTransaction = isSet;
   }
 
+  /** @internal Sets what receives the error of a run after a pause, which has no caller. */
+  setErrorHandler(onError: (error: unknown) => void): void {
+    this.#runner.pauseWatch.onError = onError;
+  }
+
+  /** @internal Called by `Locker.resumeJob()`. */
+  onResumed(): void {
+    this.#runner.pauseWatch.check();
+  }
+
   /** @internal Called in place of {@link ring} by a timer with `waitForCompletion` whose last call has not ended. */
   onTickDropped(): void {
     const tick = this.schedule.lastDue(this.context.clock.wall() + TIMER_TOLERANCE_MS);
@@ -86,7 +99,7 @@ export class Job {
    * already run it. If a run in this process has outlasted `maxHold`, the tick runs beside it, up to ten open runs.
    *
    * @returns a promise that resolves when any process has settled the tick, when three runs of the tick have outlasted
-   * `maxHold` elsewhere, or when this process shuts down
+   * `maxHold` elsewhere, when the job is paused, or when this process shuts down
    * @throws the error from `work`, if it ran in this process; LockLostError if the lease was lost and another process
    * also ran the tick; LockUsageError if the caller already holds the job's lock
    */
@@ -144,10 +157,8 @@ export class Job {
   }
 
   /** @internal Like {@link catchUp}, but calls `trigger` for each tick to run, which supplies the work and its context. */
-  async catchUpThrough(
-    withinMs: number,
-    trigger: (runTick: (work: JobWork) => Promise<void>) => Promise<void>,
-  ): Promise<void> {
+  async catchUpThrough(withinMs: number, trigger: TickTrigger): Promise<void> {
+    this.#runner.pauseWatch.trigger = trigger;
     const calledAt = this.context.clock.wall();
     const snapshot = await this.#readOrCreateRecord(calledAt);
     if (!snapshot) return;

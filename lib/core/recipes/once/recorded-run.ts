@@ -11,6 +11,7 @@ import type { JobRuntime } from './job-runtime.js';
 import { LateMarker } from './late-marker.js';
 import { isRepeated, mergeEnd, mergeRefund, mergeUnfinished } from './late-runs.js';
 import { decideRunEnd, type RunEnd, type RunKind } from './run-end.js';
+import type { RunFactsWriter } from './run-facts.js';
 import { isTickCommitted } from './tick-fence.js';
 
 type Records = JobRuntime['records'];
@@ -30,6 +31,8 @@ export interface RecordedRun {
   readonly keepMs?: number | undefined;
   /** Throttles the write that ends the run. */
   readonly throttle?: RequestLimiter;
+  /** Absent for `once()`, which stores no facts. */
+  readonly facts?: RunFactsWriter;
   readonly callback: () => Promise<CallbackResult>;
 }
 
@@ -119,10 +122,16 @@ async function recordEnd(execution: Execution, result: RunResult, endedAt: numbe
 
   if (end === 'unfinished') {
     await lateMarker?.cancel();
-    return (await recordUnfinished(records, lease, run, endedAt)) ? { ...result, end: 'failed' } : result;
+    if (!(await recordUnfinished(records, lease, run, endedAt))) return result;
+
+    await run.facts?.writeEnd(run.getSettledRecord(endedAt, 'failed').last, failure);
+    return { ...result, end: 'failed' };
   }
 
-  if (await recordOutcome(execution, run.getSettledRecord(endedAt, end))) return result;
+  const settled = run.getSettledRecord(endedAt, end);
+  const isRecorded = await recordOutcome(execution, settled);
+  await run.facts?.writeEnd(settled.last, failure);
+  if (isRecorded) return result;
   return { ...result, failure: failure ?? { error: createLostError(lease, { completed: true, result: value }) } };
 }
 

@@ -3,7 +3,8 @@
  * pending tick. The processes coordinate through a lock and a job record in the backend. For each tick, a process:
  *
  * 1. reads the record, and skips the tick if it is settled (a run for it or for a newer tick has ended);
- * 2. waits until the tick is due on the backend's clock, acquires the lock, and reads the record again;
+ * 2. waits until the tick is due on the backend's clock, acquires the lock, and reads the record again. If the job is paused,
+ *    it leaves the tick to `pause-watch.ts`;
  * 3. records the start of a run for its newest due tick, which also covers all older ones;
  * 4. runs the callback in the async context of that tick, records the tick as settled, and releases the lock.
  *
@@ -24,14 +25,17 @@ import { detached } from '../../lease/lease-scope.js';
 import type { HeldLease } from '../../lease/held-lease.js';
 import { warn } from '../../warnings/warn.js';
 import { runJobCallback } from './job-callback.js';
+import { getActivePause } from './job-facts.js';
 import { hasUnsettledRun, type JobRecord } from './job-record.js';
 import type { JobRecordSnapshot } from './job-record.repository.js';
 import { type JobRuntime, retryThrottled } from './job-runtime.js';
 import { keepOverdue, overtakesLateRun } from './late-runs.js';
 import { OpenRuns } from './open-runs.js';
+import { PauseWatch } from './pause-watch.js';
 import { type JobWork, PendingTicks } from './pending-ticks.js';
 import { executeRun, type RecordedRun, releaseUnlessStarted, type RunResult } from './recorded-run.js';
 import { publishOutcome } from './run-events.js';
+import { RunFactsWriter } from './run-facts.js';
 import { getNextField } from './schedule.js';
 import { getNextFieldOfRun } from './schedule-change.js';
 import { reportUnrunTicks } from './unrun-ticks.js';
@@ -43,10 +47,13 @@ const MAX_ATTEMPTS = 3;
 
 export class TickRunner {
   readonly openRuns = new OpenRuns();
+  readonly pauseWatch: PauseWatch;
   readonly #pendingTicks = new PendingTicks();
   #isProcessing = false;
 
-  constructor(private readonly job: JobRuntime) {}
+  constructor(private readonly job: JobRuntime) {
+    this.pauseWatch = new PauseWatch(job, (tick, work) => this.enqueue(tick, work));
+  }
 
   /** Resolves when any process has settled the tick, or when the job is stopped. */
   enqueue(tick: number, work: JobWork): Promise<void> {
@@ -156,6 +163,17 @@ export class TickRunner {
     if (!due || due.tick <= (snapshot.record.settled ?? -Infinity)) return undefined;
     const { record, now: since } = snapshot;
     const { tick, work, runInContext } = due;
+    const known = await retryThrottled(this.job, () => this.job.facts.read(), { holdsLock: true });
+    if (!known || !lease.isSafe) return undefined;
+
+    const pause = getActivePause(known.facts);
+
+    if (pause) {
+      this.pauseWatch.leave({ tick, trigger: (runTick) => runInContext(() => runTick(work)) }, pause);
+      this.#pendingTicks.settle(tick);
+      return undefined;
+    }
+
     const lateRun = overtakesLateRun(record, tick) ? record.run : undefined;
     const earlierAttempts = lateRun ? 0 : (record.run?.attempt ?? 0);
 
@@ -178,7 +196,7 @@ export class TickRunner {
     const text = await this.#replace(snapshot.text, started);
     if (text === undefined) return undefined;
 
-    reportUnrunTicks(this.job, record, tick);
+    reportUnrunTicks(this.job, record, tick, known.facts);
     return {
       kind: 'scheduled',
       tick,
@@ -189,6 +207,7 @@ export class TickRunner {
       ...(hasMaxHold && { mergeableStart: run }),
       getSettledRecord: (ended, outcome) => ({ settled: tick, last: { tick, since, ended, outcome }, ...next }),
       throttle: this.job.throttles.ends,
+      facts: new RunFactsWriter(this.job, record, since, known),
       callback: () => {
         if (hasUnsettledRun(record)) this.#publishTick('takenOver', tick);
         return runInContext(() => runJobCallback(this.job, lease, tick, work));

@@ -1,3 +1,4 @@
+import { isDuringPause, type JobFacts } from './job-facts.js';
 import type { JobRecord } from './job-record.js';
 import type { JobRuntime } from './job-runtime.js';
 
@@ -6,9 +7,14 @@ const MAX_COUNTED_TICKS = 100;
 
 /**
  * Reports the ticks between the last settled tick and `tick`, which is about to run. A tick is `merged` if it became
- * due during a run. Otherwise it is `missed`, because no process was there to run it.
+ * due during a run. Otherwise it is `missed`, because no process has run it in time. The ticks of a pause are neither.
  */
-export function reportUnrunTicks({ context, label, definition }: JobRuntime, record: JobRecord, tick: number): void {
+export function reportUnrunTicks(
+  { context, label, definition }: JobRuntime,
+  record: JobRecord,
+  tick: number,
+  facts: JobFacts,
+): void {
   const reportedUpTo = findReportedTime(record);
   if (reportedUpTo === undefined) return;
 
@@ -16,9 +22,13 @@ export function reportUnrunTicks({ context, label, definition }: JobRuntime, rec
   const { run, last } = record;
   const merged: number[] = [];
   const missed: number[] = [];
-  const first = schedule.nextDue(reportedUpTo);
 
-  for (let at = first; at !== undefined && at < tick; at = schedule.nextDue(at)) {
+  const getNextTick = (after: number): number | undefined => {
+    const next = schedule.nextDue(after);
+    return next !== undefined && isDuringPause(facts, next) ? schedule.nextDue(facts.pause?.until ?? tick) : next;
+  };
+
+  for (let at = getNextTick(reportedUpTo); at !== undefined && at < tick; at = getNextTick(at)) {
     const wasDuringRun = at <= (last?.ended ?? -Infinity) || at >= (run?.tick ?? Infinity);
     (wasDuringRun ? merged : missed).push(at);
     if (merged.length + missed.length === MAX_COUNTED_TICKS) break;
