@@ -1,7 +1,6 @@
 import { getProbe, type LockerProbe } from '../core/locker-probe.js';
 import type { Locker } from '../core/locker.js';
-import { JobRecordRepository } from '../core/recipes/once/job-record.repository.js';
-import { toJobStatus } from '../core/recipes/once/job.status.js';
+import { readJobStatus } from '../core/recipes/once/read-job-status.js';
 import { mapConcurrently } from '../core/util/map-concurrently.js';
 import { withTimeout } from '../core/time/watchdog.js';
 
@@ -75,7 +74,7 @@ export class BackendStatus {
     if (this.locker.isClosed) return undefined;
 
     try {
-      return toJobStatus(await new JobRecordRepository(context, key).read()).overdueMs;
+      return (await readJobStatus(context, key)).overdueMs;
     } catch (error) {
       context.telemetry.backgroundError(label, error);
       return undefined;
