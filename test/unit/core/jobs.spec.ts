@@ -529,7 +529,7 @@ describe('scheduled jobs', () => {
 
   test('jobStatus() shows any process the last run and whether the job is overdue', async () => {
     await fixture.clock.advance(MINUTE + 100);
-    const emptyStatus = { lastRun: undefined, running: undefined, nextDue: undefined, overdueMs: 0 };
+    const emptyStatus = { lastRun: undefined, running: undefined, nextDue: undefined, overdueMs: 0, failingMs: 0 };
     expect(await startProcess().jobStatus('report')).toEqual(emptyStatus);
     await startProcess()
       .job('report', minutely)
@@ -649,7 +649,7 @@ describe('scheduled jobs', () => {
       job.stop();
       await fixture.clock.advance(10);
       expect(forced.error).toMatchObject({ code: 'LOCK_SHUTDOWN' });
-      expect(await fixture.locker.jobStatus('report')).toEqual(before);
+      expect(await fixture.locker.jobStatus('report')).toEqual({ ...before, failingMs: 20 });
     });
 
     test('does not make the next tick report a takeover if its process dies after the tick was done', async () => {
