@@ -12,12 +12,11 @@ export class Entry implements FifoEntry<Entry> {
   isQueued = true;
   /** Called when the entry becomes the first of its queue. */
   wake: (() => void) | undefined;
-  /** Whether the entry waits in the Locker without regard to its place in the queue. */
-  isInLocker = false;
   cancellation = new AbortController();
   /** Aborts with `cancellation` or with the caller's signal. */
   signal: AbortSignal;
   readonly since = systemClock.mono();
+  #isInLocker = false;
 
   constructor(
     readonly settings: Settings,
@@ -26,10 +25,20 @@ export class Entry implements FifoEntry<Entry> {
     this.signal = this.#createSignal();
   }
 
+  /** Whether the entry waits in the Locker without regard to its place in the queue. */
+  get isInLocker(): boolean {
+    return this.#isInLocker;
+  }
+
+  /** Begins the wait in the Locker. */
+  enterLocker(): void {
+    this.#isInLocker = true;
+  }
+
   /** Ends the wait in the Locker. */
   recall(): void {
     const { cancellation } = this;
-    this.isInLocker = false;
+    this.#isInLocker = false;
     if (cancellation.signal.aborted) return;
     this.cancellation = new AbortController();
     this.signal = this.#createSignal();
