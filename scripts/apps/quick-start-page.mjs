@@ -12,11 +12,12 @@ export function readSections() {
   return new Map(sections.map((section) => [section.split('\n', 1)[0], listBlocks(section)]));
 }
 
-/** Adds the imports, controllers and providers of the page's AppModule to an existing one. */
+/** Adds the imports, controllers and providers of the page's AppModule that an existing one lacks. */
 export function addToModule(source, block) {
   let changed = source;
   for (const [, start, entries] of block.matchAll(/^ {2}(\w+: \[)(.*?),?\s*\],$/gms)) {
-    changed = replacePassage(changed, start, `${start}${entries}, `);
+    const added = entries.split(', ').filter((entry) => !source.includes(entry));
+    changed = replacePassage(changed, start, `${start}${added.join(', ')}, `);
   }
 
   const statements = block.match(/^import .*\n/gm).filter((statement) => !source.includes(statement));

@@ -25,8 +25,7 @@ export function listQuickStartSteps(folder, recipe, tarball, redisUrl) {
     locked: () => reader.addLock(),
     'sold once': () => reader.runTwoInstances(),
     'no block skipped': () => reader.checkAllBlocksUsed(),
-    // A new project has lost the route that the starter's e2e test requests.
-    tested: () => reader.run(isExisting ? 'npm test\nnpm run test:e2e' : 'npm test'),
+    tested: () => reader.run('npm test\nnpm run test:e2e'),
   };
 }
 

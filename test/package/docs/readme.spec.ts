@@ -15,6 +15,7 @@ import { callWhileHeldAndFree, until } from '../../support/nest/application.js';
 import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { APPLICATION_CODE, setTimeout, settleUntil, shipOrder } from './application-code.js';
 import { importExample } from './import-example.js';
+import { STARTER_FILES } from './starter-files.js';
 
 // The cron package prints this if its process is delayed while it schedules a tick.
 allowWarnings(/^\[Cron\] Missed execution deadline/);
@@ -78,6 +79,7 @@ describe('the shop of the quick start, on two instances', () => {
     const [, controller = ''] = await readCodeBlocks(QUICK_START, 'Write a shop');
     const [module = ''] = await readCodeBlocks(QUICK_START, 'Register LockModule');
     const { AppModule } = await importExample<{ AppModule: Type }>({
+      ...STARTER_FILES,
       'shop.service.ts': useTestServer(service).replace('node:timers/promises', APPLICATION_CODE),
       'shop.controller.ts': controller,
       'app.module.ts': useTestServer(module),

@@ -5,6 +5,7 @@ import { jest } from '@jest/globals';
 import { Assembler, OUTPUT_DIR } from './program.js';
 import { canRun, hasTests, run } from './run.js';
 import { DATABASE_TESTS_PAGE, readPages } from './snippet.js';
+import { STARTER_FILES } from './starter-files.js';
 import { typeCheck } from './type-check.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
 
@@ -17,6 +18,9 @@ await rm(OUTPUT_DIR, { recursive: true, force: true });
 for (const { path, source } of programs) {
   await mkdir(dirname(path), { recursive: true });
   await writeFile(path, source, { flag: 'wx' });
+}
+for (const [name, source] of Object.entries(STARTER_FILES)) {
+  await writeFile(join(OUTPUT_DIR, 'docs/guides/quick-start/src', name), source, { flag: 'wx' });
 }
 const errors = await typeCheck(programs);
 
