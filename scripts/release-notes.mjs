@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { main, ScriptError } from './support/script.mjs';
 
 const BEFORE_UPGRADING =
-  'Before you upgrade, read [Upgrading](docs/operations/upgrading.md), and [check your data](#check-your-data).';
+  'Before you upgrade, read [Upgrading](docs/operations/upgrading.md), and [check your data](docs/operations/upgrading.md#check-your-data).';
 
 await main(() => {
   const [tag] = process.argv.slice(2);

@@ -44,6 +44,12 @@ export interface CassandraLockOptions extends CompareAndSwapOptions {
   /**
    * With `'SERIAL'` (the default), a majority of all replicas agrees on each grant. `'LOCAL_SERIAL'` only asks the
    * replicas in one data centre, so **processes that use different data centres can hold a lock at the same time**.
+   * Tokens from different data centres have no reliable order, so fencing does not help. With `'LOCAL_SERIAL'`:
+   *
+   * - Set the same `localDataCenter` in all processes. With your own client, check that its load-balancing policy never
+   *   falls back to another data centre.
+   * - To move to another data centre, stop all processes, wait until the longest lease has expired, and repair the table.
+   * - For locks that are meant to be separate per data centre, use a separate keyspace in each.
    */
   readonly serialConsistency?: 'SERIAL' | 'LOCAL_SERIAL' | undefined;
   /**

@@ -25,6 +25,12 @@ import { ConfigurableModuleClass } from './lock.module-definition.js';
  *
  * The module closes its backends when the application shuts down. If a backend uses a connection from another module,
  * list that module in the `imports` of `forRootAsync`, so that the connection closes after the locks are released.
+ * For the module of your own MongoDB or Cassandra client:
+ *
+ * - It must not import other modules, except global ones.
+ * - If it is global itself, as `MongooseModule.forRoot()` is, import it before `LockModule` in the root module.
+ * - A global module, or one that it injects from, can shut down after `LockModule`. Take its last locks in
+ *   `beforeApplicationShutdown()`.
  *
  * @throws LockOptionsError at startup, if an option is missing or invalid
  */

@@ -7,9 +7,9 @@ const cwd = mkdtempSync(join(tmpdir(), 'nestjs-locked-release-'));
 afterAll(() => rmSync(cwd, { recursive: true }));
 
 const FILES = 'https://example.com/a/b/blob/v2.0.0';
-const NOTES = `- [Jobs](${FILES}/docs/jobs.md)
+const NOTES = `- [Jobs](${FILES}/docs/jobs.md), [steps](${FILES}/CHANGELOG.md#upgrade-steps)
 
-Before you upgrade, read [Upgrading](${FILES}/docs/operations/upgrading.md), and [check your data](${FILES}/CHANGELOG.md#check-your-data).`;
+Before you upgrade, read [Upgrading](${FILES}/docs/operations/upgrading.md), and [check your data](${FILES}/docs/operations/upgrading.md#check-your-data).`;
 
 it.each([
   ['v2.0.0', '2.0.0 (2027-02-01)', 0, NOTES],
@@ -17,7 +17,10 @@ it.each([
   ['v2.0.0', 'Unreleased', 1, 'The first section of CHANGELOG.md is "Unreleased", but it must be "2.0.0".'],
 ])('with the tag %s and the section %s, release-notes.mjs exits with %i', async (tag, heading, code, text) => {
   writeFileSync(join(cwd, 'package.json'), '{ "version": "2.0.0" }');
-  writeFileSync(join(cwd, 'CHANGELOG.md'), `# Log\n## ${heading}\n- [Jobs](docs/jobs.md)\n## 1.0.0\nOld`);
+  writeFileSync(
+    join(cwd, 'CHANGELOG.md'),
+    `# Log\n## ${heading}\n- [Jobs](docs/jobs.md), [steps](#upgrade-steps)\n## 1.0.0\nOld`,
+  );
   const env = { GITHUB_SERVER_URL: 'https://example.com', GITHUB_REPOSITORY: 'a/b' };
   const result = await runNode([resolve('scripts/release-notes.mjs'), tag], { cwd, env });
   expect(result).toMatchObject({ code, output: `${text}\n` });

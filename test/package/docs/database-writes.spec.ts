@@ -111,13 +111,26 @@ describe('a write before a deliberate throw', () => {
   });
 });
 
-describe('a caught error of a joined method', () => {
+describe('a call of another locked method', () => {
   interface OrderService {
     order(id: number): Promise<void>;
   }
 
+  const ORDER_SERVICE = `
+@Injectable()
+export class OrderService {
+  constructor(private db: EntityManager, private shop: ShopService) {}
+
+  @Locked('item:<id>', { transaction: true, maxHold: '30s' })
+  async order(id: number) {
+    const item = await this.db.findOneByOrFail(Item, { id });
+    if (item.stock > 0) await this.shop.sell(id);
+    else await this.db.insert(Backorder, { itemId: id });
+  }
+}`;
+
   it('stores a sale and then a backorder if the caller checks first', async () => {
-    const service = await startService<OrderService>(await readExample('A caught error of a joined method'));
+    const service = await startService<OrderService>(ORDER_SERVICE);
     await setStock(1);
     await Promise.all([service.order(1), service.order(1)]);
     expect(await readItems()).toEqual([{ stock: 0 }]);
@@ -125,11 +138,7 @@ describe('a caught error of a joined method', () => {
   });
 
   it('rolls the backorder back if the caller catches the error', async () => {
-    const code = replacePassage(
-      await readExample('A caught error of a joined method'),
-      /if \(item\.stock > 0\) (.*)\n *else (.*)/,
-      'try { $1 } catch { $2 }',
-    );
+    const code = replacePassage(ORDER_SERVICE, /if \(item\.stock > 0\) (.*)\n *else (.*)/, 'try { $1 } catch { $2 }');
     const service = await startService<OrderService>(code);
     await setStock(0);
     await expect(service.order(1)).rejects.toMatchObject({ name: 'LockUsageError', cause: { message: 'Sold out' } });
@@ -137,14 +146,18 @@ describe('a caught error of a joined method', () => {
   });
 });
 
-describe('a nested isolation level, and an unawaited call', () => {
+describe('an unawaited query, and a nested isolation level', () => {
   interface StockService {
     restock(id: number, count: number): Promise<void>;
   }
 
-  const readRestock = () => readExample('A nested isolation level, and an unawaited call');
+  const readRestock = () => readExample('An unawaited query');
   const readSerializable = async () =>
-    replacePassage(await readRestock(), 'await this.db.transaction(', "$&'SERIALIZABLE', ");
+    replacePassage(
+      await readRestock(),
+      /this\.db\.(increment.*);/,
+      "this.db.transaction('SERIALIZABLE', (tx) => tx.$1);",
+    );
   /** The entry's primary key makes the method's own entry fail. */
   const blockAuditEntry = () => query('INSERT INTO audit_entry VALUES (1)');
 

@@ -69,8 +69,8 @@ const NOT_FOR_USERS = /^docs\/(api\/|internals\/|reference\/(performance|faults|
 
 /** The pages that have their own limit, beside the total. */
 const WORD_LIMITS = new Map([
-  ['docs/reference/known-limits.md', 1_600],
-  ['docs/operations/upgrading.md', 2_000],
+  ['docs/reference/known-limits.md', 2_200],
+  ['docs/operations/upgrading.md', 2_900],
 ]);
 
 /** A word is a token with a letter or a digit, in prose, tables or code. Link targets and HTML comments do not count. */
@@ -91,13 +91,23 @@ it('docs/README.md, from which the sidebar is built, lists every page', () => {
   expect(paths.filter((path) => !contents.includes(`](${path.slice('docs/'.length)})`))).toEqual([]);
 });
 
-it('the pages for users have at most 46,900 words in total, without "Known limits" and "Upgrading"', () => {
+it('the pages for users have at most 44,200 words in total, without "Known limits" and "Upgrading"', () => {
   const pages = pageNames.filter(
     (name) => name.startsWith('docs/') && !NOT_FOR_USERS.test(name) && !WORD_LIMITS.has(name),
   );
   const total = pages.reduce((sum, page) => sum + countWords(texts.get(page) ?? ''), 0);
   // If this fails, move a fact as "Where a fact belongs" in WRITING.md says. Do not make sentences denser.
-  expect(total).toBeLessThanOrEqual(46_900);
+  expect(total).toBeLessThanOrEqual(44_200);
+});
+
+it('the manual has at most 40 warning boxes', () => {
+  const boxes = pageNames.flatMap((page) => texts.get(page)?.match(/^> \[!WARNING\]$/gm) ?? []);
+  expect(boxes.length).toBeLessThanOrEqual(40);
+});
+
+it('the production checklist has at most 18 items', () => {
+  const items = texts.get('docs/guides/production.md')?.match(/^\d+\. /gm);
+  expect(items?.length).toBeLessThanOrEqual(18);
 });
 
 it.each([...WORD_LIMITS])('%s has at most %i words', (page, limit) => {
@@ -108,8 +118,8 @@ describe('CHANGELOG.md', () => {
   const changelog = texts.get('CHANGELOG.md') ?? '';
   const [upgradeSteps = ''] = /^### Upgrade steps$.*?(?=^## )/ms.exec(changelog) ?? [];
 
-  it('has at most 12 kB, without the upgrade steps', () => {
-    expect(Buffer.byteLength(changelog.replace(upgradeSteps, ''))).toBeLessThanOrEqual(12_000);
+  it('has at most 6 kB, without the upgrade steps', () => {
+    expect(Buffer.byteLength(changelog.replace(upgradeSteps, ''))).toBeLessThanOrEqual(6_000);
   });
 
   it('has at most 1,500 words of upgrade steps', () => {
@@ -144,9 +154,9 @@ it("the sample's README starts with a method of stock.service.ts", async () => {
 describe('README.md', () => {
   const readme = texts.get('README.md') ?? '';
 
-  it('shows three reasons, a lock on Redis, a link to the manual and the commands on its first screen, in that order', () => {
+  it('shows the safe defaults, three reasons, a lock on Redis, a link to the manual and the commands on its first screen, in that order', () => {
     expect(readme.split('\n').slice(0, 35).join('\n')).toMatch(
-      /PostgreSQL.*transaction: true.*once: 'tick'.*@Locked\(.*forRoot\(.*redis:.*\(docs\/README\.md\).*^npm start .*^npm test .*^npm install /ms,
+      /defaults are safe.*PostgreSQL.*transaction: true.*once: 'tick'.*@Locked\(.*forRoot\(.*redis:.*\(docs\/README\.md\).*^npm start .*^npm test .*^npm install /ms,
     );
   });
 
