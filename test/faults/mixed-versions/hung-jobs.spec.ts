@@ -12,6 +12,8 @@ import { useReleaseLoader } from './fleet/load-package.js';
 
 // Both versions notice the other copy of the package in this process.
 allowWarnings(/^NESTJS_LOCKED_COPIES /);
+// A run that outlasts `maxHold` fails if its tick is repeated.
+allowWarnings(/failed after it was resumed/);
 
 const TICK_MS = 1_000;
 const MAX_HOLD_MS = 1_500;
@@ -54,7 +56,7 @@ async function startProcess(version: Version, getDurationMs: () => number) {
     });
     ringing.catch((error: unknown) => durationMs < MAX_HOLD_MS && errors.push(error));
   };
-  return { ring, getStatus: () => locker.jobStatus('job') };
+  return { locker, ring, getStatus: () => locker.jobStatus('job') };
 }
 
 it.each(DIRECTIONS)('ends the late run of a %s process while a %s process settles its tick', async (first, second) => {
@@ -92,7 +94,8 @@ it.each(SEEDS)('keeps its ticks in a fleet whose runs hang or end late, with LOC
       await clock.advance(TICK_MS);
 
       const [released, current] = [await processes[0]!.getStatus(), await processes[1]!.getStatus()];
-      expect(released).toEqual(current);
+      const { lastRun, running, nextDue } = released;
+      expect(current).toMatchObject({ lastRun, running, nextDue });
       expect(Number(current.lastRun?.tick ?? 0)).toBeGreaterThanOrEqual(lastTick);
       lastTick = Number(current.lastRun?.tick ?? 0);
     }
@@ -109,5 +112,40 @@ it.each(SEEDS)('keeps its ticks in a fleet whose runs hang or end late, with LOC
   const isRepeated = (run: Run, index: number): boolean => runs.slice(index + 1).some(({ tick }) => tick === run.tick);
   expect(runs.filter((run, index) => run.durationMs < MAX_HOLD_MS && isRepeated(run, index))).toEqual([]);
   expect(new Set(runs.map(({ version }) => version)).size).toBe(2);
+  expect(errors).toEqual([]);
+});
+
+it.each(SEEDS)('keeps a pause and the facts beside released processes, with LOCKED_SEED=%i', async (seed) => {
+  const random = createSeededRandom(seed);
+  const pick = <T>(items: readonly T[]): T => items[Math.floor(random() * items.length)]!;
+  const versions = ['released', 'present', 'present'] as const;
+  const processes = await Promise.all(versions.map((version) => startProcess(version, () => pick([10, 700, 2_600]))));
+  const { locker, getStatus } = processes[1]!;
+  const inPauses = new Set<Version>();
+  let [isPaused, lastTick, lastSuccess] = [false, 0, 0];
+
+  for (let i = 0; i < 200; i++) {
+    if (random() < 0.15) {
+      isPaused = !isPaused;
+      await (isPaused ? locker.pauseJob('job', { reason: 'A migration' }) : locker.resumeJob('job'));
+    }
+
+    const earlierRuns = runs.length;
+    // The released process is often absent, so that the others get ticks too.
+    for (const { ring } of processes.slice(random() < 0.5 ? 1 : 0)) ring();
+    await clock.advance(TICK_MS);
+    if (isPaused) for (const { version } of runs.slice(earlierRuns)) inPauses.add(version);
+
+    const status = await getStatus();
+    expect(status.paused !== undefined).toBe(isPaused);
+    expect(Number(status.lastRun?.tick ?? 0)).toBeGreaterThanOrEqual(lastTick);
+    expect(Number(status.lastSuccess ?? 0)).toBeGreaterThanOrEqual(lastSuccess);
+    [lastTick, lastSuccess] = [Number(status.lastRun?.tick ?? 0), Number(status.lastSuccess ?? 0)];
+  }
+
+  // The release ignores a pause.
+  expect([...inPauses]).toEqual(['released']);
+  const isRepeated = (run: Run, index: number): boolean => runs.slice(index + 1).some(({ tick }) => tick === run.tick);
+  expect(runs.filter((run, index) => run.durationMs < MAX_HOLD_MS && isRepeated(run, index))).toEqual([]);
   expect(errors).toEqual([]);
 });

@@ -1,8 +1,9 @@
-/* A job with `maxHold`, whose runs hang, finish late, throw late or stop at their signal. */
+/* A job with `maxHold`, whose runs hang, finish late, throw late or stop at their signal, and which operators pause. */
 import { currentTick, every, isLockError, type Lease, systemClock } from '../../../lib/core/index.js';
 import { type JobRecord, parseJobRecord } from '../../../lib/core/recipes/once/job-record.js';
 import type { Checker, Claim } from './checker.js';
 import type { Fleet, Process } from './fleet.js';
+import { JobPauses } from './job-pauses.js';
 import type { Workload } from './workload.js';
 
 export const LATE_JOB_KEY = 'late-job';
@@ -22,6 +23,7 @@ class RunError extends Error {}
 
 export class LateJob {
   phase: Workload['phase'] = 'healthy';
+  readonly pauses: JobPauses;
   readonly #runs: Run[] = [];
   /** When each process made the newest `ring()` call that has settled. */
   readonly #answeredAt = new Map<Process, number>();
@@ -31,10 +33,12 @@ export class LateJob {
     private readonly fleet: Fleet,
     private readonly checker: Checker,
   ) {
+    this.pauses = new JobPauses(fleet, checker, LATE_JOB_KEY, () => this.phase);
     fleet.store.watchers.add({ id: `mark:${LATE_JOB_KEY}`, onChange: () => this.#checkRecord() });
   }
 
   start(process: Process): void {
+    this.pauses.start(process);
     process.spawn(async () => {
       for (;;) {
         await this.fleet.sleep(TICK_MS - (systemClock.wall() % TICK_MS));
@@ -137,6 +141,7 @@ export class LateJob {
     expect((after.settled ?? 0) >= (before.settled ?? 0), 'the job record went back');
     expect((after.last?.tick ?? 0) >= (before.last?.tick ?? 0), 'the job record went back');
     if (after.run && after.run.id !== before.run?.id) {
+      this.pauses.checkStart(after.run);
       expect(after.run.tick! > (before.settled ?? 0), 'a settled tick ran again');
       expect(after.run.since >= (before.run?.since ?? 0), 'the job record went back');
     }

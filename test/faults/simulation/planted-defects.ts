@@ -5,6 +5,7 @@ import { CompareAndSwapMarks } from '../../../lib/backends/compare-and-swap/comp
 import { LockState } from '../../../lib/backends/compare-and-swap/lock.state.js';
 import { HeldLease } from '../../../lib/core/lease/held-lease.js';
 import { HoldMonitor } from '../../../lib/core/lease/hold-monitor.js';
+import { JobFactsRepository } from '../../../lib/core/recipes/once/job-facts.repository.js';
 import type { JobRecord } from '../../../lib/core/recipes/once/job-record.js';
 import { JobRecordRepository } from '../../../lib/core/recipes/once/job-record.repository.js';
 import { OpenRuns } from '../../../lib/core/recipes/once/open-runs.js';
@@ -83,6 +84,18 @@ export const PLANTED_JOB_DEFECTS: readonly PlantedDefect[] = [
     defect: 'a hung run is never left behind',
     violation: 'a hung run stopped the job',
     plant: () => jest.spyOn(OpenRuns.prototype, 'onTick').mockReturnValue(),
+  },
+  {
+    defect: 'a pause is not seen',
+    violation: 'a run started during a pause',
+    plant: () => {
+      const read = Reflect.get(JobFactsRepository.prototype, 'read');
+      jest.spyOn(JobFactsRepository.prototype, 'read').mockImplementation(async function (this: JobFactsRepository) {
+        const snapshot = await read.call(this);
+        const { pause } = snapshot.facts;
+        return { ...snapshot, facts: { ...snapshot.facts, pause: pause && { ...pause, until: pause.since } } };
+      });
+    },
   },
   {
     defect: 'the end of a late run is not recorded',

@@ -10,6 +10,9 @@ const FAULTY_MS = 60_000;
 /** Enough for the last fault to end, for its leases to expire, and for the waiting calls to run. */
 const RECOVERY_MS = 90_000;
 
+/** Enough for the last fault to end, and for the last pause to reach the store. */
+const LAST_FAULT_MS = 20_000;
+
 export interface Run {
   readonly history: readonly string[];
   readonly counts: ReadonlyMap<string, number>;
@@ -44,8 +47,13 @@ export async function simulateLateJob(seed: number): Promise<Run> {
   const job = new LateJob(fleet, checker);
   await injectFaults(fleet, checker, job, [LATE_JOB_KEY]);
 
+  // A tick of a paused job returns at once, which would look like a recovery.
+  const fleetProcesses = getLive(fleet);
+  await fleet.advance(LAST_FAULT_MS);
+  await fleet.start().run((locks) => locks.resumeJob(LATE_JOB_KEY));
+
   const endedAt = fleet.now;
-  const hasRecovered = (): boolean => getLive(fleet).every((process) => job.isWorking(process, endedAt));
+  const hasRecovered = (): boolean => fleetProcesses.every((process) => job.isWorking(process, endedAt));
   await fleet.advance(RECOVERY_MS, hasRecovered);
   assert.ok(hasRecovered(), 'a hung run stopped the job in its process');
   return { history: fleet.history, counts: checker.counts };

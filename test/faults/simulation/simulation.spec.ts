@@ -41,7 +41,7 @@ describe('a job with `maxHold` whose runs hang or end late', () => {
   it('covers every kind of run with one seed', async () => {
     const { counts } = await simulateLateJob(5);
     const runs = ['job: hangs', 'job: late', 'job: throws late', 'job: stops', 'left a run behind', 'revoke: revoked'];
-    expect(runs.filter((name) => !counts.has(name))).toEqual([]);
+    expect([...runs, 'paused the job', 'resumed the job'].filter((name) => !counts.has(name))).toEqual([]);
   });
 
   it.each(PLANTED_JOB_DEFECTS)('finds the planted defect: $defect', async ({ plant, violation }) => {

@@ -536,10 +536,17 @@ describe('scheduled jobs', () => {
       .ring(() => fixture.clock.block(250));
     const at = (ms: number): Date => new Date(start + ms);
     expect(await startProcess().jobStatus('report')).toEqual({
-      lastRun: { tick: at(MINUTE), startedAt: at(MINUTE + 100), endedAt: at(MINUTE + 350), outcome: 'done' },
+      lastRun: expect.objectContaining({
+        tick: at(MINUTE),
+        startedAt: at(MINUTE + 100),
+        endedAt: at(MINUTE + 350),
+        outcome: 'done',
+      }),
       running: undefined,
       nextDue: at(2 * MINUTE),
       overdueMs: 0,
+      lastSuccess: at(MINUTE + 350),
+      failingMs: 0,
     });
     await fixture.clock.advance(600 * MINUTE);
     expect((await startProcess().jobStatus('report')).overdueMs).toBe(599 * MINUTE + 350);

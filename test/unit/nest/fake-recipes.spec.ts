@@ -99,6 +99,28 @@ it('does not warn about a call that does not wait, or about work that is done', 
   expect(warnings).toEqual([]);
 });
 
+describe('after pauseJob()', () => {
+  beforeEach(async () => void (await fake.locks.pauseJob(KEY, { reason: 'A migration' })));
+
+  it('a job returns without running, and runs once after resumeJob()', async () => {
+    await settlement.settle();
+    expect(runs).toBe(0);
+    expect((await fake.locks.jobStatus(KEY)).paused?.reason).toBe('A migration');
+
+    await fake.locks.resumeJob(KEY);
+    await advance();
+    expect(runs).toBe(1);
+    await settlement.settle();
+    expect([runs, warnings]).toEqual([1, []]);
+  });
+
+  it('runJob() still runs the job', async () => {
+    await fake.locks.runJob(KEY);
+
+    expect(runs).toBe(1);
+  });
+});
+
 describe('after timeout()', () => {
   beforeEach(() => fake.timeout(KEY));
 
