@@ -1,6 +1,7 @@
 import { LockShutdownError } from '../contract/errors.js';
 import type { Settings } from '../contract/options.js';
 import type { LockerContext } from '../lease/context.js';
+import type { ClockTimer } from '../time/clock.js';
 import type { RecipeCalls } from '../call/recipe-calls.js';
 import { LeaderElection, type LeaderWork } from './leader-election.js';
 import type { Candidacy } from './retry-loop.js';
@@ -15,6 +16,7 @@ export class RecipeRegistry {
   readonly #jobLabels = new WeakMap<Job, string>();
   #jobThrottles: JobThrottles | undefined;
   #hasSteppedDown = false;
+  #drainTimer: ClockTimer | undefined;
 
   constructor(
     private readonly context: LockerContext,
@@ -76,10 +78,25 @@ export class RecipeRegistry {
     return this.#hasSteppedDown;
   }
 
-  stepDown(): void {
+  /** A leader stops at once. A running job has `drainMs`, because its work would be repeated. A later call replaces that time. */
+  stepDown(drainMs: number): void {
     this.#hasSteppedDown = true;
     for (const election of this.#elections) election.stop();
-    for (const job of this.#jobs.values()) job.stop();
+
+    // A copy, because the application can remove a job during the drain.
+    const jobs = [...this.#jobs.values()];
+    for (const job of jobs) job.stepDown();
+
+    this.#drainTimer?.cancel();
+    if (jobs.length === 0) return;
+    this.#drainTimer = this.context.clock.setTimer(() => {
+      for (const job of jobs) job.interrupt();
+    }, drainMs);
+  }
+
+  /** Call this when no job holds a lease any more. */
+  close(): void {
+    this.#drainTimer?.cancel();
   }
 
   #createCandidacy(key: string, storeKey: string, settings: Settings): Candidacy {

@@ -266,7 +266,8 @@ describe('a run that finishes after `maxHold`', () => {
     await tick(3, [locker], MAX_HOLD, work);
     late.open();
     await fixture.settle();
-    locker.stepDown();
+    locker.stepDown({ drain: 0 });
+    await fixture.clock.advance(1);
     await fixture.settle();
 
     expect(await readRecord()).toMatchObject({ last: { outcome: 'done' }, run: { attempt: 0 } });
@@ -284,7 +285,8 @@ describe('a run that finishes after `maxHold`', () => {
 
     const { always } = locker.backend as FaultyBackend;
     Object.assign(always, { readMark: delayRequest(10), replaceMark: delayRequest(10) });
-    locker.stepDown();
+    locker.stepDown({ drain: 0 });
+    await fixture.clock.advance(1);
     late.open();
     await fixture.settle();
     await Promise.all([locker.close(), fixture.clock.advance(SECOND)]);

@@ -234,7 +234,7 @@ describe('scheduled jobs', () => {
     await fixture.clock.advance(10);
     const second = watch(processB.job('report', minutely).ring(() => void runs.push('B')));
     await fixture.clock.advance(1_000);
-    processA.stepDown();
+    processA.stepDown({ drain: 0 });
     await fixture.clock.advance(1_000);
     expect(runs).toEqual(['A', 'B']);
     expect([first.state, second.state]).toEqual(['done', 'done']);
@@ -476,7 +476,7 @@ describe('scheduled jobs', () => {
     ring(processA, ({ signal }) => once(signal, 'abort'));
     await fixture.clock.advance(10);
     const second = ring(processB, () => undefined);
-    processA.stepDown();
+    processA.stepDown({ drain: 0 });
     await fixture.clock.advance(5_000);
     expect(second.state).toBe('done');
   });

@@ -22,8 +22,10 @@ export interface JobRuntime {
   readonly facts: JobFactsRepository;
   readonly retryLoop: RetryLoop;
   readonly throttles: JobThrottles;
-  /** Aborts when the job is stopped. */
+  /** Aborts when the job is stopped, or a shutdown begins. No run starts afterwards. */
   readonly stopSignal: AbortSignal;
+  /** Aborts when the current run must stop too: with `Job.stop()`, or when the drain of a shutdown has passed. */
+  readonly interruptSignal: AbortSignal;
   definition: JobDefinition;
 }
 

@@ -25,6 +25,7 @@ const TIMER_TOLERANCE_MS = 50;
  */
 export class Job {
   readonly #stop = new AbortController();
+  readonly #interrupt = new AbortController();
   readonly #runtime: JobRuntime;
   readonly #corrector: RecordCorrector;
   readonly #runner: TickRunner;
@@ -43,12 +44,25 @@ export class Job {
     private readonly onRemoved: (job: Job) => void,
   ) {
     const stopSignal = this.#stop.signal;
+    const interruptSignal = this.#interrupt.signal;
     // Each open run has a listener.
-    setMaxListeners(0, stopSignal);
+    setMaxListeners(0, stopSignal, interruptSignal);
     const retryLoop = new RetryLoop(context, label, stopSignal);
     const records = new JobRecordRepository(context, key);
     const facts = new JobFactsRepository(context.client, key);
-    this.#runtime = { context, locker, key, label, definition, records, facts, retryLoop, throttles, stopSignal };
+    this.#runtime = {
+      context,
+      locker,
+      key,
+      label,
+      definition,
+      records,
+      facts,
+      retryLoop,
+      throttles,
+      stopSignal,
+      interruptSignal,
+    };
     this.#runner = new TickRunner(this.#runtime);
     this.#corrector = new RecordCorrector(this.#runtime);
   }
@@ -211,10 +225,22 @@ export class Job {
 
   /**
    * Aborts the `lease.signal` of the current run and stops waiting for ticks. If that run has used its signal or
-   * throws, it counts as not done.
+   * throws, it counts as not done. Does nothing during a shutdown, which lets the run finish within its `drain`.
    */
   stop(): void {
+    if (this.signal.aborted) return;
+    this.stepDown();
+    this.interrupt();
+  }
+
+  /** @internal Stops waiting for ticks, and lets the current run continue. */
+  stepDown(): void {
     this.#stop.abort(new LockShutdownError({ key: this.key, backend: this.context.backend.name }));
+  }
+
+  /** @internal Aborts the `lease.signal` of the current run. Call it after {@link stepDown}. */
+  interrupt(): void {
+    this.#interrupt.abort(this.signal.reason);
   }
 
   /** Stops the job and removes it from its Locker, so that its key can be used for a new job. The job record stays. */

@@ -4,7 +4,7 @@
  * start, runs the callback, and records the completion before it releases the lock.
  *
  * - Only a callback that returns counts as done. If it throws or its process dies, the next caller runs it, with no
- *   limit on attempts.
+ *   limit on attempts. So it does if a shutdown has aborted a signal that the callback has read.
  * - Both writes are compare-and-set. If the lease was lost and another attempt has started, the completion is not
  *   recorded, and the caller gets a LockLostError.
  */
@@ -17,7 +17,7 @@ import type { Lease } from '../../lease/lease.js';
 import { runCallback } from './job-callback.js';
 import { type JobRecordSnapshot, JobRecordRepository } from './job-record.repository.js';
 import type { JobWork } from './pending-ticks.js';
-import { executeRun, type RecordedRun, releaseUnlessStarted } from './recorded-run.js';
+import { createLostError, executeRun, type RecordedRun, releaseUnlessStarted } from './recorded-run.js';
 
 /** The time to live of the record of an unfinished run, so that abandoned keys do not accumulate. */
 const UNFINISHED_RECORD_TTL_MS = 30 * 24 * 60 * 60 * 1000;
@@ -48,6 +48,7 @@ export class Once {
       // The lease expired before the callback could start.
       if (end === 'interrupted') continue;
       if (failure) throw failure.error;
+      if (end === 'unfinished') throw createLostError(lease);
       return value as T;
     }
 

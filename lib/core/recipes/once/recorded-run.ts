@@ -60,9 +60,12 @@ interface Execution {
   readonly lateMarker: LateMarker | undefined;
 }
 
+/** A job, or a call of `once()`, which has no signals. */
+type RunOwner = Pick<JobRuntime, 'records' | 'label'> & Partial<Pick<JobRuntime, 'stopSignal' | 'interruptSignal'>>;
+
 /** Runs the callback, records how the run ended, and releases the lease. */
 export async function executeRun(
-  { records, label, stopSignal }: Pick<JobRuntime, 'records' | 'label'> & { readonly stopSignal?: AbortSignal },
+  { records, label, stopSignal, interruptSignal }: RunOwner,
   lease: HeldLease,
   run: RecordedRun,
 ): Promise<RunResult> {
@@ -79,13 +82,15 @@ export async function executeRun(
     // While the start was being written, the job may have been stopped, or the lease may have expired.
     if (!stopSignal?.aborted && lease.isSafe) {
       result = await run.callback();
+      const lostReason = lease.detectLoss();
+      const isCutOff = lostReason === 'shutdown';
       end = decideRunEnd(run.kind, {
         hasThrown: result.failure !== undefined,
         isTickCommitted: isTickCommitted(result.failure?.error),
         isRevoked: result.revokedCallback !== undefined,
-        isLost: lease.detectLoss() !== undefined,
-        isStopped: stopSignal?.aborted === true,
-        isSignalUsed: lease.isSignalUsed,
+        isLost: lostReason !== undefined && !isCutOff,
+        isStopped: isCutOff || stopSignal?.aborted === true,
+        mayHaveStoppedEarly: lease.isSignalUsed && (isCutOff || interruptSignal?.aborted === true),
       });
     }
 

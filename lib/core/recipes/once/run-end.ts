@@ -14,9 +14,12 @@ export interface RunFacts {
   /** The error shows that an earlier run has committed this tick. */
   readonly isTickCommitted: boolean;
   readonly isRevoked: boolean;
+  /** The lease was lost for another reason than a shutdown. */
   readonly isLost: boolean;
+  /** The job was stopped, or a shutdown has begun. */
   readonly isStopped: boolean;
-  readonly isSignalUsed: boolean;
+  /** The stop has aborted the lease's signal, and the callback has read that signal. */
+  readonly mayHaveStoppedEarly: boolean;
 }
 
 /**
@@ -24,14 +27,14 @@ export interface RunFacts {
  * StaleTokenError. A run that a deployment interrupts is taken over, even if the deployment changes the schedule.
  */
 export function decideRunEnd(kind: RunKind, facts: RunFacts): RunEnd {
-  const { hasThrown, isTickCommitted, isRevoked, isLost, isStopped, isSignalUsed } = facts;
-  if (kind === 'once') return hasThrown ? 'unfinished' : 'done';
+  const { hasThrown, isTickCommitted, isRevoked, isLost, isStopped, mayHaveStoppedEarly } = facts;
+  if (kind === 'once') return hasThrown || mayHaveStoppedEarly ? 'unfinished' : 'done';
   // The operator who revoked the run does not want it to be repeated.
   if (isRevoked) return 'failed';
   // The loss probably caused the error. A forced run belongs to its caller, so no other process repeats it.
   if (hasThrown && isLost) return kind === 'scheduled' ? 'unfinished' : 'interrupted';
-  // A callback that never read its signal cannot have seen the stop, so a normal return means that it completed.
-  if (isStopped && (hasThrown || isSignalUsed)) return 'interrupted';
+  // A shutdown can cause an error before the signal aborts, for example by limiting the wait for another lock.
+  if (mayHaveStoppedEarly || (isStopped && hasThrown)) return 'interrupted';
   // The caller of a forced run gets this error. A scheduled run drops it earlier, in `ignoreCommittedTick()`.
   if (kind === 'forced' && isTickCommitted) return 'done';
   return hasThrown ? 'failed' : 'done';
