@@ -5,13 +5,15 @@ import type { ReportedHolder } from './heartbeat/heartbeat-record.js';
 
 const MAX_OTHER_KEYS = 8;
 
+type Group = [HeldLease, ...HeldLease[]];
+
 /**
- * Gives the leases of one call, and of the calls nested in it, the same number. A call with one lease gets none.
+ * Groups the leases of one call with those of the calls nested in it. A call with one lease is left out.
  *
  * @param leases oldest first
  */
-export function numberCalls(leases: readonly HeldLease[]): Map<HeldLease, number> {
-  const groupsByCall = new Map<object | undefined, HeldLease[]>();
+export function groupByCall(leases: readonly HeldLease[]): Group[] {
+  const groupsByCall = new Map<object | undefined, Group>();
 
   for (const lease of leases) {
     // The calls that a leader starts are unrelated to each other.
@@ -21,12 +23,11 @@ export function numberCalls(leases: readonly HeldLease[]): Map<HeldLease, number
       group = groupsByCall.get(scope.leases[0]?.call);
     }
 
-    (group ??= []).push(lease);
-    groupsByCall.set(lease.call, group);
+    group?.push(lease);
+    groupsByCall.set(lease.call, group ?? [lease]);
   }
 
-  const groups = [...new Set(groupsByCall.values())].filter((group) => group.length > 1);
-  return new Map(groups.flatMap((group, number) => group.map((lease) => [lease, number] as const)));
+  return [...new Set(groupsByCall.values())].filter((group) => group.length > 1);
 }
 
 /** @param holders all holders in the heartbeat of `holder` */

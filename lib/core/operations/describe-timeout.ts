@@ -33,7 +33,7 @@ export function explainTimeout(lock: LockInspection, { byKey, now }: Snapshot, h
 
 function explainUnknownHolder({ state, gaps }: LockInspection): string {
   if (state === 'free') return 'The lock has become free since.';
-  const cause = gaps.some(({ code }) => code === 'noHeartbeats')
+  const cause = gaps.some(({ code }) => code === 'noHeartbeats' || code === 'omitted')
     ? ''
     : ': the lock was granted in the last 2 s, or to a process that sends no heartbeats';
   const explanation = state === 'unknown' ? 'Its holder is unknown.' : `No heartbeat names its holder${cause}.`;

@@ -3,11 +3,15 @@ import type { StoredHold } from '../contract/backend.js';
 import { isLockError } from '../contract/errors.js';
 import type { Clock } from '../time/clock.js';
 import { mapConcurrently } from '../util/map-concurrently.js';
+import { shareNextRun } from '../util/share-next-run.js';
 import { findBlockingChains } from './blocking-chains.js';
 import { type HeartbeatSlots, READ_CONCURRENCY, type StoredHeartbeat } from './heartbeat/heartbeat-slots.js';
-import { groupByKey, type KeyReports, mayStillHold, toLockInfo } from './key-reports.js';
+import { addPages } from './heartbeat/page-reader.js';
+import { groupByKey, type KeyReports, toLockInfo } from './key-reports.js';
 import type { LocalActivity } from './local-activity.js';
 import type { Gap, LockInfo, LockInspection, LockList } from './lock-info.js';
+import { countTotals, selectKeys } from './list-selection.js';
+import { PAGE_LOOKUP_KEY } from './record-keys.js';
 import { quote } from '../util/record-text.js';
 
 /** The heartbeats of the other Lockers and the current activity of this one. */
@@ -29,6 +33,8 @@ const NO_REPORTS: KeyReports = { holders: [], waits: [] };
  * holder. A failure of either step becomes a gap in the result, because an incident is when the result is needed most.
  */
 export class Inspector {
+  readonly #readShared = shareNextRun(() => this.#createSnapshot(false));
+
   constructor(
     private readonly client: BackendClient,
     private readonly clock: Clock,
@@ -40,17 +46,13 @@ export class Inspector {
 
   async list(prefix: string, limit: number): Promise<LockList> {
     const snapshot = await this.readSnapshot();
-    const matching = [...snapshot.byKey].filter(
-      ([key, { holders, waits }]) => key.startsWith(prefix) && (waits.length > 0 || holders.some(mayStillHold)),
-    );
-    const keys = matching.sort(([, a], [, b]) => compareUrgency(a, b)).map(([key]) => key);
-    const { locks, chains, gaps } = await this.#describe(keys.slice(0, limit), snapshot);
-    const message = `Only ${String(limit)} of ${String(keys.length)} keys are listed. Use a longer prefix or a higher limit.`;
-    return {
-      locks: locks.filter(({ state, waiting }) => state !== 'free' || waiting > 0),
-      chains,
-      gaps: keys.length > limit ? [...gaps, { code: 'limit', message }] : gaps,
-    };
+    const { listed, omitted } = selectKeys(snapshot.byKey, prefix, limit);
+    const { locks: described, chains, gaps } = await this.#describe(listed, snapshot);
+    const locks = described.filter(({ state, waiting }) => state !== 'free' || waiting > 0);
+    const unreported = snapshot.heartbeats.reduce((sum, { record }) => sum + record.omitted, 0);
+    const totals = countTotals(locks, omitted, unreported);
+    const message = `Only ${String(locks.length)} of ${String(totals.keys)} keys are listed. Use a longer prefix or a higher limit.`;
+    return { locks, chains, gaps: omitted > 0 ? [...gaps, { code: 'limit', message }] : gaps, totals };
   }
 
   async inspect(key: string, snapshot?: Snapshot): Promise<LockInspection> {
@@ -59,12 +61,16 @@ export class Inspector {
   }
 
   /** @param isOptional whether to do without the heartbeats if reading them would add to a burst of reads */
-  async readSnapshot({ isOptional = false } = {}): Promise<Snapshot> {
+  readSnapshot({ isOptional = false } = {}): Promise<Snapshot> {
+    return isOptional ? this.#createSnapshot(true) : this.#readShared();
+  }
+
+  async #createSnapshot(isOptional: boolean): Promise<Snapshot> {
     const { heartbeats, now, gaps, error } = await this.#readHeartbeats(isOptional);
 
     for (const { omitted, host, pid } of heartbeats.map(({ record }) => record)) {
       if (omitted === 0) continue;
-      const message = `The heartbeat of ${quote(host)}, pid ${String(pid)}, has no room for its ${String(omitted)} newest locks and waits.`;
+      const message = `The heartbeat of ${quote(host)}, pid ${String(pid)}, does not name ${String(omitted)} of its locks and waits.`;
       gaps.push({ code: 'omitted', message });
     }
 
@@ -96,9 +102,12 @@ export class Inspector {
       }
 
       const { heartbeats, unreadable, now } = all;
+      const others = heartbeats.filter(({ record }) => record.locker !== this.local.lockerId);
+      const pageCount = others.reduce((sum, { record }) => sum + (record.pages?.count ?? 0), 0);
+      const mayReadPages = !isOptional || (await this.slots.admitOptionalReads(PAGE_LOOKUP_KEY, pageCount));
       const message = `${String(unreadable)} heartbeats are invalid, or come from a newer release.`;
       return {
-        heartbeats: heartbeats.filter(({ record }) => record.locker !== this.local.lockerId),
+        heartbeats: mayReadPages ? await addPages(this.client, others) : others,
         now,
         gaps: unreadable > 0 ? [{ code: 'unreadable', message }] : [],
       };
@@ -108,7 +117,7 @@ export class Inspector {
     }
   }
 
-  async #describe(keys: readonly string[], { byKey, now, gaps }: Snapshot): Promise<LockList> {
+  async #describe(keys: readonly string[], { byKey, now, gaps }: Snapshot): Promise<Omit<LockList, 'totals'>> {
     const involvedKeys = addChainedKeys(keys, byKey);
     const { holds, problem } = await this.#readHolds(involvedKeys);
     const locks = new Map(
@@ -158,10 +167,4 @@ function addChainedKeys(keys: readonly string[], byKey: Snapshot['byKey']): stri
   // The loop also visits the keys that it adds.
   for (const key of found) for (const neighbour of neighbours.get(key) ?? []) found.add(neighbour);
   return [...found];
-}
-
-/** Keys with waiters come first, and then those that have been held or waited for longest. */
-function compareUrgency(a: KeyReports, b: KeyReports): number {
-  const getSince = ({ holders, waits }: KeyReports): number => (waits[0] ?? holders[0])?.entry.since ?? 0;
-  return Math.sign(b.waits.length) - Math.sign(a.waits.length) || getSince(a) - getSince(b);
 }

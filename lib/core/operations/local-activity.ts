@@ -4,8 +4,8 @@ import type { HeldLease } from '../lease/held-lease.js';
 import type { Waiter } from '../queue/waiter-list.js';
 import type { KeyQueue } from '../queue/key-queue.js';
 import type { Clock } from '../time/clock.js';
-import { numberCalls } from './call-keys.js';
-import type { HeartbeatRecord, ReportedHolder, ReportedWait } from './heartbeat/heartbeat-record.js';
+import { groupByCall } from './call-keys.js';
+import type { HeartbeatRecord, ReportedHolder, ReportedWait, RevokeCommand } from './heartbeat/heartbeat-record.js';
 
 /** Longer names are cut, so that they leave room for other entries. */
 const MAX_NAME_LENGTH = 100;
@@ -20,17 +20,13 @@ interface Wait {
   readonly waiters: readonly [Waiter<HeldLease>, ...Waiter<HeldLease>[]];
 }
 
-export interface SampleOptions {
-  /** Younger leases and waits are left out. */
-  readonly minAgeMs?: number;
-  /** The maximum length of each list. */
-  readonly limit?: number;
-}
-
 /** Describes the leases and waiters of one Locker. It reads the local queues on demand, so locking does no extra work. */
 export class LocalActivity {
   readonly #grantIds = new WeakMap<object, string>();
+  /** A number stays the same between heartbeats, so that it causes no write of a page. */
+  readonly #callNumbers = new WeakMap<HeldLease, number>();
   #grantCount = 0;
+  #callCount = 0;
   #sequence = 0;
 
   constructor(
@@ -54,14 +50,17 @@ export class LocalActivity {
     return this.leases.some(({ grantedAt }) => grantedAt <= latest) || this.#getWaits(latest).length > 0;
   }
 
-  /** @param at the backend's current time */
-  createRecord(at: number, { minAgeMs = 0, limit = Infinity }: SampleOptions = {}): HeartbeatRecord {
+  /**
+   * @param at the backend's current time
+   * @param minAgeMs younger leases and waits are left out
+   */
+  createRecord(at: number, minAgeMs = 0): HeartbeatRecord {
     const now = this.clock.mono();
     const toBackendTime = (mono: number): number => Math.round(at + mono - now);
     const grants = this.#getGrants().filter(([{ grantedAt }]) => grantedAt <= now - minAgeMs);
     const waits = this.#getWaits(now - minAgeMs);
     const awaitedKeys = findAwaitedKeys(waits);
-    const calls = numberCalls(grants.flat());
+    const calls = this.#numberCalls(grants.flat());
     return {
       v: 1,
       locker: this.lockerId,
@@ -70,11 +69,9 @@ export class LocalActivity {
       pid: process.pid,
       instance: this.instance,
       at,
-      omitted: Math.max(0, grants.length - limit) + Math.max(0, waits.length - limit),
-      holders: grants
-        .slice(0, limit)
-        .map((grant) => ({ ...this.#describeGrant(grant, awaitedKeys, toBackendTime), call: calls.get(grant[0]) })),
-      waits: waits.slice(0, limit).map(({ key, waiters }): ReportedWait => {
+      omitted: 0,
+      holders: grants.map((grant) => this.#describeGrant(grant, awaitedKeys, calls.get(grant[0]), toBackendTime)),
+      waits: waits.map(({ key, waiters }): ReportedWait => {
         const [{ settings, since }] = waiters;
         return { key, ...describeCall(settings), count: waiters.length, since: toBackendTime(since) };
       }),
@@ -91,6 +88,30 @@ export class LocalActivity {
     if (!grant) return undefined;
     for (const lease of grant) lease.revokeGracefully(reason);
     return Math.max(0, grant[0].heldUntil - this.clock.mono());
+  }
+
+  /** Executes the commands whose grants still exist. */
+  revokeAll(commands: readonly RevokeCommand[]): void {
+    if (commands.length === 0) return;
+    const reasons = new Map<string | undefined, string>(commands.map(({ id, reason }) => [id, reason]));
+
+    for (const lease of this.leases) {
+      const reason = reasons.get(this.#grantIds.get(lease.grant));
+      if (reason !== undefined) lease.revokeGracefully(reason);
+    }
+  }
+
+  #numberCalls(leases: readonly HeldLease[]): Map<HeldLease, number> {
+    const numbers = new Map<HeldLease, number>();
+
+    for (const group of groupByCall(leases)) {
+      const [first] = group;
+      const number = this.#callNumbers.get(first) ?? this.#callCount++;
+      this.#callNumbers.set(first, number);
+      for (const lease of group) numbers.set(lease, number);
+    }
+
+    return numbers;
   }
 
   #getGrants(): Grant[] {
@@ -117,7 +138,12 @@ export class LocalActivity {
     return waits.sort((a, b) => a.waiters[0].since - b.waiters[0].since);
   }
 
-  #describeGrant(grant: Grant, awaitedKeys: AwaitedKeys, toBackendTime: (mono: number) => number): ReportedHolder {
+  #describeGrant(
+    grant: Grant,
+    awaitedKeys: AwaitedKeys,
+    call: number | undefined,
+    toBackendTime: (mono: number) => number,
+  ): ReportedHolder {
     const [lease] = grant;
     const { settings, hold, revocationReason } = lease;
     const waitsFor = [...new Set(grant.flatMap((member) => [...(awaitedKeys.get(member.call) ?? [])]))];
@@ -130,10 +156,11 @@ export class LocalActivity {
       token: String(lease.token),
       block: [String(hold.first), hold.count],
       leaseMs: Math.ceil(lease.lengthMs),
-      permits: settings.permits === Infinity ? undefined : settings.permits,
       role: settings.role,
       waitsFor: waitsFor.length > 0 ? waitsFor.slice(0, MAX_AWAITED_KEYS) : undefined,
-      ...(revocationReason !== undefined && { revoke: revocationReason, endsAt: toBackendTime(lease.heldUntil) }),
+      call,
+      revoke: revocationReason,
+      endsAt: revocationReason === undefined ? undefined : toBackendTime(lease.heldUntil),
     };
   }
 
@@ -169,6 +196,11 @@ function findAwaitedKeys(waits: readonly Wait[]): AwaitedKeys {
   return awaitedKeys;
 }
 
-function describeCall({ mode, method, label }: Settings): Pick<ReportedWait, 'mode' | 'method' | 'label'> {
-  return { mode, method: method?.slice(0, MAX_NAME_LENGTH), label: label.slice(0, MAX_NAME_LENGTH) || undefined };
+function describeCall({ mode, method, label, permits }: Settings): Omit<ReportedWait, 'key' | 'count' | 'since'> {
+  return {
+    mode,
+    method: method?.slice(0, MAX_NAME_LENGTH),
+    label: label.slice(0, MAX_NAME_LENGTH) || undefined,
+    permits: permits === Infinity ? undefined : permits,
+  };
 }

@@ -11,18 +11,16 @@ import { getMaxRecordLength } from '../contract/marks.js';
 import type { KeyQueue } from '../queue/key-queue.js';
 import type { Clock } from '../time/clock.js';
 import { HeartbeatLoop } from './heartbeat/heartbeat-loop.js';
-import { fitRecord, HEARTBEAT_INTERVAL_MS } from './heartbeat/heartbeat-record.js';
+import { HEARTBEAT_INTERVAL_MS } from './heartbeat/heartbeat-record.js';
 import { HeartbeatSlots } from './heartbeat/heartbeat-slots.js';
 import { HeartbeatWriter } from './heartbeat/heartbeat-writer.js';
+import { PageWriter } from './heartbeat/page-writer.js';
 import { IncidentLog, type LockLogger } from './incident-log.js';
 import { IncidentReporter } from './incident-reporter.js';
 import { Inspector } from './inspector.js';
 import { JobDirectory } from './job-directory.js';
 import { LocalActivity } from './local-activity.js';
 import { Revoker } from './revoker.js';
-
-/** More entries than this never fit into a heartbeat. */
-const MAX_REPORTED_ENTRIES = 250;
 
 export interface OperationsOptions {
   readonly lockerId: string;
@@ -58,11 +56,13 @@ export class Operations {
 
     let writer: HeartbeatWriter | undefined;
     if (heartbeat && client.backend.marks) {
-      const sample = { minAgeMs: HEARTBEAT_INTERVAL_MS, limit: MAX_REPORTED_ENTRIES };
-      writer = new HeartbeatWriter(slots, clock, {
+      writer = new HeartbeatWriter(slots, new PageWriter(client, clock), clock, {
         lockerId,
-        createRecord: (at) => fitRecord(local.createRecord(at, sample), getMaxRecordLength(client.backend)),
-        revoke: (id, reason) => local.revoke(id, reason),
+        createRecord: (at) => local.createRecord(at, HEARTBEAT_INTERVAL_MS),
+        getMaxLength: () => getMaxRecordLength(client.backend),
+        revoke: (commands) => local.revokeAll(commands),
+        onPageFailure: (error) =>
+          log?.logReportingFailure('Some locks of this process cannot be listed or revoked.', error),
       });
     }
 

@@ -13,8 +13,15 @@ export const SLOT_COUNT_KEY = `${PREFIX}heartbeats`;
 /** Exists for a few seconds after a process has begun to read many slots for a log line. */
 export const LOOKUP_KEY = `${PREFIX}lookup`;
 
+/** Like {@link LOOKUP_KEY}, for many pages. */
+export const PAGE_LOOKUP_KEY = `${PREFIX}lookup.pages`;
+
 export function getSlotKey(slot: number): string {
   return `${PREFIX}heartbeat.${String(slot)}`;
+}
+
+export function getPageKey(lockerId: string, page: number): string {
+  return `${PREFIX}page.${lockerId}.${String(page)}`;
 }
 
 export function getCatalogueKey(page: number): string {

@@ -8,29 +8,21 @@
  */
 
 import type { BackendClient } from '../backend/backend-client.js';
-import { LockBackendError, LockUsageError } from '../contract/errors.js';
+import { LockUsageError } from '../contract/errors.js';
 import type { Clock } from '../time/clock.js';
 import { sleep } from '../time/retry.js';
-import {
-  getRecordTtlMs,
-  HEARTBEAT_INTERVAL_MS,
-  type HeartbeatRecord,
-  type ReportedHolder,
-  SILENT_AFTER_MS,
-} from './heartbeat/heartbeat-record.js';
+import { CommandChannel } from './heartbeat/command-channel.js';
+import { HEARTBEAT_INTERVAL_MS, type ReportedHolder, SILENT_AFTER_MS } from './heartbeat/heartbeat-record.js';
 import type { HeartbeatSlots, StoredHeartbeat } from './heartbeat/heartbeat-slots.js';
+import { isRevoked } from './heartbeat/revoke-command.js';
 import type { Inspector } from './inspector.js';
 import { matchHolds, type Report, toHolderInfo } from './key-reports.js';
 import type { LocalActivity } from './local-activity.js';
 import type { RevokeResult } from './lock-info.js';
-import { getMaxRecordLength } from '../contract/marks.js';
-import { toAsciiJson } from '../util/record-text.js';
 
 /** How long `revoke()` waits for the holder's confirmation. */
 const CONFIRMATION_TIMEOUT_MS = 2.5 * HEARTBEAT_INTERVAL_MS;
 const CONFIRMATION_POLL_MS = 100;
-/** The holder changes its slot once per heartbeat, so more conflicts mean that a round trip takes about that long. */
-const MAX_CONFLICTS = 10;
 
 /** A validated `revoke()` call. Either `token` or `id` is set. */
 export interface Revocation {
@@ -46,6 +38,9 @@ const NOT_HELD: Outcome = { outcome: 'notHeld', freeInMs: 0 };
 const UNKNOWN_HOLDER: Outcome = { outcome: 'unknownHolder', freeInMs: undefined };
 
 export class Revoker {
+  /** By slot number. */
+  readonly #channels = new Map<number, CommandChannel>();
+
   constructor(
     private readonly client: BackendClient,
     private readonly clock: Clock,
@@ -104,18 +99,23 @@ export class Revoker {
     const readRemainingMs = (isReported: boolean) => this.#readRemainingMs(report, otherHolders, isReported);
     if ((await readRemainingMs(true)) === undefined) return NOT_HELD;
 
-    if (!(await this.#sendCommand(heartbeat, entry.id, reason))) {
+    const channel = this.#getChannel(heartbeat.slot);
+    const sendCommand = () => channel.sender.send(heartbeat.record.locker, { id: entry.id, reason });
+
+    if (!(await sendCommand())) {
       return (await readRemainingMs(false)) === undefined ? NOT_HELD : UNKNOWN_HOLDER;
     }
 
     const deadline = this.clock.mono() + (process.isSilent ? 0 : CONFIRMATION_TIMEOUT_MS);
 
     for (;;) {
-      const { heartbeat: latest, now } = await this.slots.read(heartbeat.slot);
+      const { heartbeat: latest, now } = await channel.readAnswer(entry.id);
       const current = findHolder(latest, entry.id);
       if (current?.endsAt !== undefined) return toRevokedOutcome(current.endsAt - now);
 
-      if (!latest || !current) {
+      const isPending = latest !== undefined && isRevoked(latest.record, entry.id);
+
+      if (!current && !isPending) {
         const remainingMs = await readRemainingMs(false);
         // The holder cannot rewrite its slot without reading the command. But the backend may have lost the slot.
         const hasRead = latest?.record.locker === heartbeat.record.locker;
@@ -123,7 +123,7 @@ export class Revoker {
       }
 
       // A failover can lose the command.
-      if (current.revoke === undefined) await this.#sendCommand(latest, entry.id, reason);
+      if (!isPending) await sendCommand();
       if (this.clock.mono() >= deadline) break;
       await sleep(CONFIRMATION_POLL_MS, { clock: this.clock, keepAlive: true });
     }
@@ -132,23 +132,10 @@ export class Revoker {
     return remainingMs === undefined ? toRevokedOutcome(0) : { outcome: 'requested', freeInMs: remainingMs };
   }
 
-  /** @returns `false` if the holder stopped reporting the grant before the command could be written */
-  async #sendCommand(first: StoredHeartbeat, id: string, reason: string): Promise<boolean> {
-    let heartbeat: StoredHeartbeat | undefined = first;
-    for (let conflicts = 0; conflicts < MAX_CONFLICTS; conflicts++) {
-      const holder = findHolder(heartbeat, id);
-      if (!heartbeat || !holder) return false;
-      if (holder.revoke !== undefined) return true;
-      const { slot, text, record } = heartbeat;
-      const command = addCommand(record, id, reason, getMaxRecordLength(this.client.backend));
-      if (await this.slots.write(slot, text, command, getRecordTtlMs(record))) return true;
-      ({ heartbeat } = await this.slots.read(slot));
-    }
-
-    throw new LockBackendError("The revoke command kept conflicting with the holder's heartbeats. Try again.", {
-      outcome: 'unknown',
-      transient: true,
-    });
+  #getChannel(slot: number): CommandChannel {
+    const channel = this.#channels.get(slot) ?? new CommandChannel(this.client, this.clock, this.slots, slot);
+    this.#channels.set(slot, channel);
+    return channel;
   }
 
   /** Returns how long the grant lasts unless it is renewed, or `undefined` if the backend no longer has it. */
@@ -190,19 +177,4 @@ function isLaterTurn(token: string | undefined, { token: reported, block: [first
 /** Whether `token` is too old to be in the same block as a token that the backend stores. */
 function isOlderThan(token: string | undefined, storedToken: bigint | undefined, blockSize: number): boolean {
   return token !== undefined && storedToken !== undefined && BigInt(token) + BigInt(blockSize) <= storedToken;
-}
-
-/** Returns the text of the record with the command. The reason is cut if the record has no room for all of it. */
-function addCommand(record: HeartbeatRecord, id: string, reason: string, maxLength: number): string {
-  for (let length = reason.length; length >= 0; length--) {
-    const revoke = reason.slice(0, length);
-    const holders = record.holders.map((holder) => (holder.id === id ? { ...holder, revoke } : holder));
-    const text = toAsciiJson({ ...record, holders });
-    if (text.length <= maxLength) return text;
-  }
-
-  throw new LockBackendError(
-    "The holder's heartbeat has no room for another revoke command, because the holder has not read the earlier ones. Its leases end on their own unless it resumes.",
-    { outcome: 'not-applied' },
-  );
 }

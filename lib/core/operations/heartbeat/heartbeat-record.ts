@@ -7,6 +7,7 @@ import { isObject } from '../../util/is-object.js';
 import type { LockMode } from '../../contract/backend.js';
 import type { LockRole } from '../../contract/options.js';
 import { parseVersionedJson, toAsciiJson } from '../../util/record-text.js';
+import { type Fields, hasFields, isCount, isNumber, isText, isToken, listOf, optional } from './field-checks.js';
 
 /** A Locker writes a heartbeat at this interval, and reports the leases and waits that are at least this old. */
 export const HEARTBEAT_INTERVAL_MS = 1_000;
@@ -16,12 +17,15 @@ export const SILENT_AFTER_MS = 5_000;
 const RECORD_GRACE_MS = 60_000;
 /** The part of the length limit that stays free for revoke commands. */
 const COMMAND_RESERVE = 1 / 8;
+/** More entries than this never fit into a slot. */
+const MAX_SLOT_ENTRIES = 250;
 
 interface ReportedCall {
   readonly key: string;
   readonly mode: LockMode;
   readonly method?: string | undefined;
   readonly label?: string | undefined;
+  readonly permits?: number | undefined;
   /** The number of callers. */
   readonly count: number;
   /** When the oldest caller got the lock, or began to wait. */
@@ -36,15 +40,29 @@ export interface ReportedHolder extends ReportedCall {
   /** The hold's block of fencing tokens: the first token, and the number of tokens. */
   readonly block: readonly [string, number];
   readonly leaseMs: number;
-  readonly permits?: number | undefined;
   readonly role?: LockRole | undefined;
   readonly waitsFor?: readonly string[] | undefined;
-  /** Equal for the grants of one call, within this record. */
+  /** Equal for the grants of one call, within this record and its pages. */
   readonly call?: number | undefined;
   /** The reason of a revocation. The process that calls `revoke()` adds it, as a command to the holder. */
   readonly revoke?: string | undefined;
   /** When the revoked hold ends at the latest. The holder adds it, as its confirmation. */
   readonly endsAt?: number | undefined;
+}
+
+export type Entry = ReportedHolder | ReportedWait;
+
+export interface RevokeCommand {
+  readonly id: string;
+  readonly reason: string;
+}
+
+export interface PageSummary {
+  readonly count: number;
+  /** The record's time to live, which also covers the leases on the pages. */
+  readonly keepMs: number;
+  /** The number of entries that have not been written to their pages yet. */
+  readonly unwritten: number;
 }
 
 export interface Activity {
@@ -64,6 +82,19 @@ export interface HeartbeatRecord extends Activity {
   readonly at: number;
   /** The number of holders and waits that did not fit. */
   readonly omitted: number;
+  /** Set if the entries do not fit into the slot. The pages then have all of them. */
+  readonly pages?: PageSummary | undefined;
+  /** The commands that other processes have added to a record with pages. */
+  readonly commands?: readonly RevokeCommand[] | undefined;
+}
+
+export function isHolder(entry: Entry): entry is ReportedHolder {
+  return 'id' in entry;
+}
+
+/** Identifies a grant or a local queue within one Locker. */
+export function getEntryId(entry: Entry): string {
+  return isHolder(entry) ? entry.id : `${entry.mode} ${String(entry.permits)} ${entry.key}`;
 }
 
 /**
@@ -84,11 +115,11 @@ export function fitRecord(record: HeartbeatRecord, maxLength: number): Heartbeat
   };
 
   // `revoke()` is waiting for these confirmations, so they come first, if necessary without their reason.
-  for (const holder of record.holders) {
-    if (holder.revoke !== undefined && !addIfFits(holders, holder)) addIfFits(holders, { ...holder, revoke: '' });
+  for (const holder of record.holders.filter(({ revoke }) => revoke !== undefined).slice(0, MAX_SLOT_ENTRIES)) {
+    if (!addIfFits(holders, holder)) addIfFits(holders, { ...holder, revoke: '' });
   }
 
-  for (let index = 0; index < Math.max(record.holders.length, record.waits.length); index++) {
+  for (let index = 0; index < Math.min(total, MAX_SLOT_ENTRIES); index++) {
     const [holder, wait] = [record.holders[index], record.waits[index]];
     if (holder && holder.revoke === undefined) addIfFits(holders, holder);
     if (wait) addIfFits(waits, wait);
@@ -98,8 +129,9 @@ export function fitRecord(record: HeartbeatRecord, maxLength: number): Heartbeat
 }
 
 /** The record's time to live. A dead holder stays visible for as long as its lease blocks the key. */
-export function getRecordTtlMs({ holders }: Activity): number {
-  return Math.ceil(Math.max(0, ...holders.map(({ leaseMs }) => leaseMs))) + RECORD_GRACE_MS;
+export function getRecordTtlMs({ holders, pages }: HeartbeatRecord): number {
+  const longestLeaseMs = holders.reduce((longest, { leaseMs }) => Math.max(longest, leaseMs), 0);
+  return Math.ceil(Math.max(longestLeaseMs + RECORD_GRACE_MS, pages?.keepMs ?? 0));
 }
 
 /** Returns `undefined` if the text is invalid or has another format version. Unknown fields are kept. */
@@ -108,24 +140,8 @@ export function parseHeartbeat(text: string): HeartbeatRecord | undefined {
   return hasFields(record, RECORD_FIELDS) ? (record as unknown as HeartbeatRecord) : undefined;
 }
 
-type Check = (value: unknown) => boolean;
-type Fields<T> = Readonly<Record<keyof T, Check>>;
-
-const isText: Check = (value) => typeof value === 'string';
-const isToken: Check = (value) => typeof value === 'string' && /^\d{1,40}$/.test(value);
-/** The limit keeps every time within the range of `Date`. */
-const isNumber: Check = (value) => typeof value === 'number' && Math.abs(value) <= 1e15;
-const optional =
-  (check: Check): Check =>
-  (value) =>
-    value === undefined || check(value);
-const listOf =
-  (check: Check): Check =>
-  (value) =>
-    Array.isArray(value) && value.every(check);
-
-function hasFields(value: unknown, fields: Readonly<Record<string, Check>>): boolean {
-  return isObject(value) && Object.entries(fields).every(([name, check]) => check(value[name]));
+export function isEntry(value: unknown): value is Entry {
+  return isObject(value) && hasFields(value, 'id' in value ? HOLDER_FIELDS : CALL_FIELDS);
 }
 
 const CALL_FIELDS: Fields<ReportedCall> = {
@@ -133,6 +149,7 @@ const CALL_FIELDS: Fields<ReportedCall> = {
   mode: (value) => value === 'exclusive' || value === 'shared',
   method: optional(isText),
   label: optional(isText),
+  permits: optional(isNumber),
   count: isNumber,
   since: isNumber,
 };
@@ -143,13 +160,15 @@ const HOLDER_FIELDS: Fields<ReportedHolder> = {
   token: isToken,
   block: (value) => Array.isArray(value) && isToken(value[0]) && Number.isSafeInteger(value[1]),
   leaseMs: isNumber,
-  permits: optional(isNumber),
   role: optional(isText),
   waitsFor: optional(listOf(isText)),
   call: optional(isNumber),
   revoke: optional(isText),
   endsAt: optional(isNumber),
 };
+
+const PAGE_SUMMARY_FIELDS: Fields<PageSummary> = { count: isCount, keepMs: isNumber, unwritten: isNumber };
+const COMMAND_FIELDS: Fields<RevokeCommand> = { id: isText, reason: isText };
 
 const RECORD_FIELDS: Fields<HeartbeatRecord> = {
   v: isNumber,
@@ -161,5 +180,7 @@ const RECORD_FIELDS: Fields<HeartbeatRecord> = {
   at: isNumber,
   omitted: isNumber,
   holders: listOf((value) => hasFields(value, HOLDER_FIELDS)),
-  waits: listOf((value) => hasFields(value, CALL_FIELDS)),
+  waits: listOf((value) => isEntry(value) && !isHolder(value)),
+  pages: optional((value) => hasFields(value, PAGE_SUMMARY_FIELDS)),
+  commands: optional(listOf((value) => hasFields(value, COMMAND_FIELDS))),
 };

@@ -9,8 +9,10 @@
 import { LockBackendError } from '../../contract/errors.js';
 import type { Clock } from '../../time/clock.js';
 import { toAsciiJson } from '../../util/record-text.js';
-import { getRecordTtlMs, type HeartbeatRecord } from './heartbeat-record.js';
+import { fitRecord, getRecordTtlMs, type HeartbeatRecord, type RevokeCommand } from './heartbeat-record.js';
 import type { HeartbeatSlots } from './heartbeat-slots.js';
+import type { PageWriter } from './page-writer.js';
+import { getCommands } from './revoke-command.js';
 
 /** The slot and the number of slots are read at least this often, which also corrects the estimate of the backend's clock. */
 const READ_INTERVAL_MS = 60_000;
@@ -24,19 +26,25 @@ export interface HeartbeatSource {
   readonly lockerId: string;
   /** Describes the Locker's current activity. `at` is the backend's time. */
   createRecord(at: number): HeartbeatRecord;
-  revoke(holderId: string, reason: string): void;
+  /** The length limit of a slot. */
+  getMaxLength(): number;
+  revoke(commands: readonly RevokeCommand[]): void;
+  onPageFailure(error: unknown): void;
 }
 
 export class HeartbeatWriter {
   #slot: number | undefined;
   /** The text of the slot, or `undefined` if it is not known to contain a record of this Locker. */
   #text: string | undefined;
+  /** The sequence number of the last record that the backend is known to have. */
+  #sequence = 0;
   #isReporting = false;
   #lastRead = { mono: -Infinity, backendTime: 0 };
   #nextReadAt = -Infinity;
 
   constructor(
     private readonly slots: HeartbeatSlots,
+    private readonly pages: PageWriter,
     private readonly clock: Clock,
     private readonly source: HeartbeatSource,
   ) {}
@@ -67,7 +75,9 @@ export class HeartbeatWriter {
 
   /** Frees the slot at shutdown. If that fails, the record expires. */
   async leave(): Promise<void> {
-    if (this.#slot !== undefined && this.#text !== undefined) await this.#write(this.#slot, this.#text, 1);
+    if (this.#slot === undefined || this.#text === undefined) return;
+    const record = fitRecord(this.#createRecord(), this.source.getMaxLength());
+    await this.slots.write(this.#slot, this.#text, toAsciiJson(record), 1);
   }
 
   /** Executes the commands in the slot, or notices that the slot has expired or belongs to another Locker. */
@@ -76,7 +86,13 @@ export class HeartbeatWriter {
     const { heartbeat } = await this.slots.read(this.#slot);
     const own = heartbeat?.record.locker === this.source.lockerId ? heartbeat : undefined;
     this.#text = own?.text;
-    for (const { id, revoke } of own?.record.holders ?? []) if (revoke !== undefined) this.source.revoke(id, revoke);
+
+    // A backend that has lost a heartbeat has probably lost pages too.
+    const sequence = own?.record.sequence ?? 0;
+    if (sequence < this.#sequence) this.pages.reset();
+    this.#sequence = sequence;
+
+    if (own) this.source.revoke(getCommands(own.record));
   }
 
   async #claimSlot(): Promise<void> {
@@ -100,17 +116,38 @@ export class HeartbeatWriter {
     });
   }
 
-  async #write(slot: number, expected: string | undefined, ttlMs?: number): Promise<boolean> {
-    const { mono, backendTime } = this.#lastRead;
-    const record = this.source.createRecord(Math.round(backendTime + this.clock.mono() - mono));
+  async #write(slot: number, expected: string | undefined): Promise<boolean> {
+    const { record, error } = await this.#writePagesIfNeeded(this.#createRecord());
     const hasEntries = record.holders.length + record.waits.length + record.omitted > 0;
     const text = toAsciiJson(record);
     // A write that fails may still have been applied.
     this.#isReporting ||= hasEntries;
-    if (!(await this.slots.write(slot, expected, text, ttlMs ?? getRecordTtlMs(record)))) return false;
+    if (!(await this.slots.write(slot, expected, text, getRecordTtlMs(record)))) return false;
+
     this.#text = text;
+    this.#sequence = record.sequence;
     this.#isReporting = hasEntries;
+    if (error !== undefined) this.source.onPageFailure(error);
     return true;
+  }
+
+  /** Returns the record for the slot. The slot is written even if a page fails, because it receives the commands. */
+  async #writePagesIfNeeded(full: HeartbeatRecord): Promise<{ record: HeartbeatRecord; error?: unknown }> {
+    const maxLength = this.source.getMaxLength();
+    const record = fitRecord(full, maxLength);
+
+    if (record.omitted === 0) {
+      this.pages.reset();
+      return { record };
+    }
+
+    const { summary, error } = await this.pages.update(full);
+    return { record: fitRecord({ ...full, pages: summary }, maxLength), error };
+  }
+
+  #createRecord(): HeartbeatRecord {
+    const { mono, backendTime } = this.#lastRead;
+    return this.source.createRecord(Math.round(backendTime + this.clock.mono() - mono));
   }
 
   /** Makes sure that readers see `slot`, and updates the estimate of the backend's clock. */

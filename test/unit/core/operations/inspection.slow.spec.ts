@@ -135,29 +135,6 @@ describe('list() and inspect()', () => {
     expect([limited.locks.map(({ key }) => key), gapCodes(limited)]).toEqual([['shop:order:2', 'order:0'], ['limit']]);
   });
 
-  test.each([16_000, 1_000])(
-    '10,000 held keys fit a mark of %i characters: the oldest are named, the rest counted',
-    async (maxLength) => {
-      Object.assign(fleet.real.marks, { maxLength });
-      const options = { lease: '1h' } as const;
-      await holder.locks.acquire('größe:最古', options);
-      await fleet.clock.advance(1);
-      await Promise.all(
-        Array.from({ length: 9_999 }, (_, index) => holder.locks.acquire(`key:${String(index)}`, options)),
-      );
-      await fleet.clock.advance(VISIBLE_MS);
-      const slots = await Promise.all([0, 1, 2, 3].map((slot) => fleet.real.marks.read(getSlotKey(slot))));
-      const [text] = slots.flatMap((slot) => slot.text ?? []);
-      expect(text).toMatch(/^[ -~]+$/);
-      expect(text!.length).toBeLessThanOrEqual(maxLength);
-      const { locks, gaps } = await operator.locks.list();
-      expect(locks[0]?.key).toBe('größe:最古');
-      expect(gaps).toEqual([
-        { code: 'omitted', message: expect.stringContaining(` ${String(10_000 - locks.length)} newest`) },
-      ]);
-    },
-  );
-
   test('find 100 processes that start together', async () => {
     for (let index = 0; index < 100; index++) fleet.start(`p${String(index)}`).hold(`key:${String(index)}`);
     await fleet.clock.advance(VISIBLE_MS);
