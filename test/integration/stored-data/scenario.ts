@@ -2,7 +2,7 @@
 import type { Schedule } from 'nestjs-locked/core';
 
 /** The first storage format that has each kind of record. */
-export const FIRST_FORMAT = { marks: 2, catalogue: 3, claims: 4, lateRuns: 6 };
+export const FIRST_FORMAT = { marks: 2, catalogue: 3, claims: 4, lateRuns: 6, jobFacts: 7, generations: 7 };
 
 export const NAMESPACE = 'shop';
 
@@ -15,8 +15,10 @@ export const KEYS = {
   finishedJob: 'report',
   crashedJob: 'cleanup',
   lateJob: 'backup',
+  pausedJob: 'settle',
   cachedValue: 'prices',
   cachedNull: 'discount',
+  invalidatedValue: 'rates',
   claim: 'document:1',
   /** So long that the key of its claim is hashed. */
   longClaim: 'd'.repeat(505),
@@ -24,6 +26,7 @@ export const KEYS = {
 };
 
 export const OWNER = 'editor-ü';
+export const PAUSE_REASON = 'Migration of the café';
 export const CACHED_VALUE = { tea: 3 };
 
 export const MINUTE_MS = 60_000;

@@ -12,3 +12,12 @@ export function testCache(getRestored: GetRestored): void {
     await expect(read(KEYS.cachedValue, MINUTE_MS)).resolves.toBe('new');
   });
 }
+
+export function testGeneration(getRestored: GetRestored): void {
+  it('does not return a value that was loaded before its invalidation', async () => {
+    const { locker, cache } = getRestored();
+    const reading = locker.refresh(toCache(cache), KEYS.invalidatedValue, { fresh: HOUR_MS }, () => 'new');
+
+    await expect(reading).resolves.toBe('new');
+  });
+}

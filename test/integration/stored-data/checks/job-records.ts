@@ -1,6 +1,6 @@
 import { currentTick, StaleTokenError } from 'nestjs-locked/core';
 import { commitFenced } from '../application/fenced-database.js';
-import { HOUR_MS, hourlyFrom, KEYS, MINUTE_MS, NAMESPACE } from '../scenario.js';
+import { HOUR_MS, hourlyFrom, KEYS, MINUTE_MS, NAMESPACE, PAUSE_REASON } from '../scenario.js';
 import type { GetRestored, Restored } from '../use-fixture.js';
 
 export function testOnce(getRestored: GetRestored): void {
@@ -64,6 +64,23 @@ export function testLateRun(getRestored: GetRestored): void {
     const tick = restored.results.startedAt + MINUTE_MS;
 
     await expect(ring(restored, KEYS.lateJob, tick, { maxHold: MINUTE_MS })).resolves.toEqual([{ tick, attempt: 1 }]);
+  });
+}
+
+export function testJobFacts(getRestored: GetRestored): void {
+  it('reports the last success, the last error and the process of a job', async () => {
+    const { lastRun, lastSuccess, lastError } = await getRestored().locker.jobStatus(KEYS.pausedJob);
+
+    expect(lastRun).toMatchObject({ outcome: 'failed', instance: expect.stringMatching(/^[\da-f]{8}$/) });
+    expect(lastError).toEqual({ name: 'RangeError', code: 'E_LEDGER', at: lastRun!.endedAt });
+    expect(Number(lastRun!.endedAt) - Number(lastSuccess)).toBeLessThan(MINUTE_MS);
+  });
+
+  it('keeps a job paused', async () => {
+    const restored = getRestored();
+
+    await expect(ring(restored, KEYS.pausedJob, restored.results.startedAt + MINUTE_MS)).resolves.toEqual([]);
+    expect((await restored.locker.jobStatus(KEYS.pausedJob)).paused?.reason).toBe(PAUSE_REASON);
   });
 }
 

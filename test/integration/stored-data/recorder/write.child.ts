@@ -6,7 +6,17 @@ import { pollUntil } from '../../../support/timing/poll-until.js';
 import { commitFenced, createFenceTable } from '../application/fenced-database.js';
 import { toCache } from '../application/to-cache.js';
 import { withLockedStore } from '../application/with-locked-store.js';
-import { CACHED_VALUE, FIRST_FORMAT, HOUR_MS, hourlyFrom, KEYS, NAMESPACE, OWNER, type Results } from '../scenario.js';
+import {
+  CACHED_VALUE,
+  FIRST_FORMAT,
+  HOUR_MS,
+  hourlyFrom,
+  KEYS,
+  NAMESPACE,
+  OWNER,
+  PAUSE_REASON,
+  type Results,
+} from '../scenario.js';
 
 const [formatArgument, locksUrl = '', fencesUrl = ''] = process.argv.slice(2);
 const format = Number(formatArgument);
@@ -61,6 +71,28 @@ function startEndlessRun(key: string, options: { maxHold?: number }): Promise<vo
   });
 }
 
+async function writeJobFacts(): Promise<void> {
+  const job = locks.job(KEYS.pausedJob, schedule);
+  const failure = Object.assign(new RangeError('The run failed.'), { code: 'E_LEDGER' });
+  await job.ring(() => undefined);
+
+  try {
+    await job.runNow(() => Promise.reject(failure));
+  } catch (error) {
+    if (error !== failure) throw error;
+  }
+
+  await locks.pauseJob(KEYS.pausedJob, { reason: PAUSE_REASON });
+}
+
+/** Leaves the value of a load that was overtaken by the invalidation, as a process of 1.10.0 can. */
+async function writeGeneration(): Promise<void> {
+  await locks.refresh(toCache(cache), KEYS.invalidatedValue, { fresh: HOUR_MS }, () => CACHED_VALUE);
+  const outdated = { ...cache };
+  await locks.invalidate(toCache(cache), KEYS.invalidatedValue);
+  Object.assign(cache, outdated);
+}
+
 async function writeCache(): Promise<void> {
   await locks.refresh(toCache(cache), KEYS.cachedValue, { fresh: HOUR_MS }, () => CACHED_VALUE);
   await locks.refresh(toCache(cache), KEYS.cachedNull, { fresh: HOUR_MS }, () => null);
@@ -109,6 +141,9 @@ if (format >= FIRST_FORMAT.marks) {
 }
 
 if (format >= FIRST_FORMAT.claims) Object.assign(results, await writeClaims());
+
+if (format >= FIRST_FORMAT.jobFacts) await writeJobFacts();
+if (format >= FIRST_FORMAT.generations) await writeGeneration();
 
 if (format >= FIRST_FORMAT.lateRuns) {
   await startEndlessRun(KEYS.lateJob, { maxHold: 1_000 });
