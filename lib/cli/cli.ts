@@ -6,6 +6,7 @@ import { forgetJob } from './commands/forget-job.command.js';
 import { inspect } from './commands/inspect.command.js';
 import { jobs } from './commands/jobs.command.js';
 import { list } from './commands/list.command.js';
+import { pauseJob, resumeJob } from './commands/pause-job.command.js';
 import { revoke } from './commands/revoke.command.js';
 import { run } from './commands/run.command.js';
 import { schema } from './commands/schema.command.js';
@@ -16,7 +17,18 @@ import { TARGET_FLAGS } from './target.js';
 import { redirectWarnings } from './warnings.js';
 
 const COMMANDS: ReadonlyMap<string, Command> = new Map(
-  Object.entries({ list, inspect, revoke, jobs, 'forget-job': forgetJob, run, doctor, schema }),
+  Object.entries({
+    list,
+    inspect,
+    revoke,
+    jobs,
+    'pause-job': pauseJob,
+    'resume-job': resumeJob,
+    'forget-job': forgetJob,
+    run,
+    doctor,
+    schema,
+  }),
 );
 
 /** Runs one command line, and returns its exit code. Never rejects. */

@@ -3,7 +3,7 @@ import { constants } from 'node:os';
 /** The exit codes. Failures of the CLI itself use the range of sysexits.h, so that `run` rarely shares one with its command. */
 export const EXIT = {
   ok: 0,
-  /** A deadlock, a failed check, or nothing to revoke or forget. */
+  /** A deadlock, a failed check, a late, failing or unknown job, or nothing to revoke. */
   problem: 1,
   usage: 64,
   unavailable: 69,

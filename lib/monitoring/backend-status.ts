@@ -1,5 +1,6 @@
 import { getProbe, type LockerProbe } from '../core/locker-probe.js';
 import type { Locker } from '../core/locker.js';
+import type { JobStatus } from '../core/recipes/once/job.status.js';
 import { readJobStatus } from '../core/recipes/once/read-job-status.js';
 import { mapConcurrently } from '../core/util/map-concurrently.js';
 import { withTimeout } from '../core/time/watchdog.js';
@@ -13,15 +14,15 @@ const MAX_READS_PER_REFRESH = 100;
 const READ_CONCURRENCY = 4;
 
 /**
- * The values that need a request to the backend: whether it responds, and how late this process's jobs are. They are
+ * The values that need a request to the backend: whether it responds, and the status of this process's jobs. They are
  * read on demand and cached, so that frequent scrapes and health checks add a fixed load at most.
  */
 export class BackendStatus {
   /** `undefined` until the first ping has ended. */
   isUp: boolean | undefined;
   readonly #probe: LockerProbe;
-  /** The last reading of each job, by its full key. `overdueMs` is `undefined` if the job could never be read. */
-  #readings = new Map<string, { readonly overdueMs: number | undefined; readonly at: number }>();
+  /** The last reading of each job, by its full key. `status` is `undefined` if the job could never be read. */
+  #readings = new Map<string, { readonly status: JobStatus | undefined; readonly at: number }>();
   #startedAt = -Infinity;
   #refreshing: Promise<void> | undefined;
 
@@ -30,10 +31,10 @@ export class BackendStatus {
   }
 
   /** The jobs of this process that have been read at least once. */
-  get jobs(): { readonly label: string; readonly overdueMs: number }[] {
+  get jobs(): (JobStatus & { readonly label: string })[] {
     return this.#probe.recipes.listJobs().flatMap(({ key, label }) => {
-      const overdueMs = this.#readings.get(key)?.overdueMs;
-      return overdueMs === undefined ? [] : [{ label, overdueMs }];
+      const status = this.#readings.get(key)?.status;
+      return status ? [{ ...status, label }] : [];
     });
   }
 
@@ -56,7 +57,7 @@ export class BackendStatus {
       () => false,
     );
     if (!this.isUp || !this.locker.backend.marks) return;
-    const neverRead = { overdueMs: undefined, at: -Number.MAX_VALUE };
+    const neverRead = { status: undefined, at: -Number.MAX_VALUE };
     const jobs = this.#probe.recipes
       .listJobs()
       .map((job) => ({ ...job, last: this.#readings.get(job.key) ?? neverRead }));
@@ -64,17 +65,17 @@ export class BackendStatus {
     this.#readings = new Map(jobs.map(({ key, last }) => [key, last]));
     const due = jobs.sort((a, b) => a.last.at - b.last.at).slice(0, MAX_READS_PER_REFRESH);
     await mapConcurrently(due, READ_CONCURRENCY, async ({ key, label, last }) => {
-      const overdueMs = (await this.#readOverdueMs(key, label)) ?? last.overdueMs;
-      this.#readings.set(key, { overdueMs, at: this.#startedAt });
+      const status = (await this.#readStatus(key, label)) ?? last.status;
+      this.#readings.set(key, { status, at: this.#startedAt });
     });
   }
 
-  async #readOverdueMs(key: string, label: string): Promise<number | undefined> {
+  async #readStatus(key: string, label: string): Promise<JobStatus | undefined> {
     const { context } = this.#probe;
     if (this.locker.isClosed) return undefined;
 
     try {
-      return (await readJobStatus(context, key)).overdueMs;
+      return await readJobStatus(context, key);
     } catch (error) {
       context.telemetry.backgroundError(label, error);
       return undefined;

@@ -44,6 +44,12 @@ export const GAUGES = {
     unit: 's',
     aggregator: 'max',
   },
+  'job.last_success_timestamp': {
+    description: 'Unix time at which a scheduled job last succeeded, in any process.',
+    labelNames: ['backend', 'lock'],
+    unit: 's',
+    aggregator: 'max',
+  },
   'backend.up': {
     description: '1 if the lock backend responded to the last ping, otherwise 0.',
     labelNames: ['backend'],

@@ -12,6 +12,7 @@ import type { LockEvent } from '../../core/diagnostics/channel.js';
 import { getProbe } from '../../core/locker-probe.js';
 import type { CallObserver, RunOutcome } from '../../core/diagnostics/observed-call.js';
 import type { Locker } from '../../core/locker.js';
+import type { JobStatus } from '../../core/recipes/once/job.status.js';
 import { getBacklog, getLocalBacklog } from '../../nest/messages/backlog.js';
 import { BackendStatus } from '../backend-status.js';
 import { isRoutineRefusal, type LockLabels, toLockLabels } from '../labels.js';
@@ -79,9 +80,24 @@ export class LockMetrics {
 
   /** Never rejects, and waits for the backend for a limited time only. See {@link BackendStatus}. */
   async readGauge(name: GaugeName): Promise<GaugeValue[]> {
-    if (name !== 'job.overdue' && name !== 'backend.up') return this.#readLocalGauge(name);
+    switch (name) {
+      case 'backend.up':
+        await this.#refreshStatuses();
+        return this.#getBackendStates();
+      case 'job.overdue':
+        return await this.#readJobGauge(({ overdueMs }) => overdueMs, Math.max);
+      case 'job.last_success_timestamp':
+        return await this.#readJobGauge(({ lastSuccess }) => lastSuccess?.getTime(), Math.min);
+      case 'held':
+      case 'waiting':
+      case 'oldest_hold':
+      case 'leader':
+        return this.#readLocalGauge(name);
+    }
+  }
+
+  async #refreshStatuses(): Promise<void> {
     await Promise.all(this.#statuses.map((status) => status.refresh()));
-    return name === 'job.overdue' ? this.#getOverdueTimes() : this.#getBackendStates();
   }
 
   #readLocalGauge(name: 'held' | 'waiting' | 'oldest_hold' | 'leader'): GaugeValue[] {
@@ -121,18 +137,23 @@ export class LockMetrics {
       .map((labels) => ({ labels: name === 'leader' ? withoutRole(labels) : labels, value: values.get(labels) ?? 0 }));
   }
 
-  /** Jobs that share a label report the longest delay. */
-  #getOverdueTimes(): GaugeValue[] {
+  /** @param pickWorst selects the value to report if several jobs share a label */
+  async #readJobGauge(
+    getMs: (job: JobStatus) => number | undefined,
+    pickWorst: (a: number, b: number) => number,
+  ): Promise<GaugeValue[]> {
+    await this.#refreshStatuses();
     const values = new Map<LockLabels, number>();
 
     for (const { locker, jobs } of this.#statuses) {
-      for (const { label, overdueMs } of jobs) {
-        const labels = this.#resolve(locker.name, { label, role: 'job' });
-        values.set(labels, Math.max(values.get(labels) ?? 0, overdueMs / 1000));
+      for (const job of jobs) {
+        const labels = this.#resolve(locker.name, { label: job.label, role: 'job' });
+        const ms = getMs(job);
+        if (ms !== undefined) values.set(labels, pickWorst(values.get(labels) ?? ms, ms));
       }
     }
 
-    return [...values].map(([labels, value]) => ({ labels: withoutRole(labels), value }));
+    return [...values].map(([labels, ms]) => ({ labels: withoutRole(labels), value: ms / 1000 }));
   }
 
   #getBackendStates(): GaugeValue[] {

@@ -29,8 +29,9 @@ export function recordMetrics(
   const metrics = new LockMetrics(lockers, sink, settings, declared);
   const stoppers = createInstruments(GAUGES, (name, definition) => {
     const gauge = meter.createObservableGauge(PREFIX + name, toMetricOptions(definition));
-    // A `backend.up` of 0 would make every shutdown look like an outage.
-    return observeGauge(gauge, attributes, () => metrics.readGauge(name), name !== 'backend.up');
+    // With a final 0, every shutdown would look like an outage, and like a job that last succeeded in 1970.
+    const resets = name !== 'backend.up' && name !== 'job.last_success_timestamp';
+    return observeGauge(gauge, attributes, () => metrics.readGauge(name), resets);
   });
 
   const stopGauges = (): void => {

@@ -16,8 +16,9 @@ import type { PrometheusRegistry } from './prometheus.registry.js';
  * - Leaders wait and hold indefinitely, so the histograms and the gauges of leases and waiters leave them out.
  * - `once()` and `refresh()` count only when they need their lock. A message handler that retries during a backend outage
  *   counts once for each attempt.
- * - The overdue time covers the jobs that this process schedules, whichever process runs them.
- * - Only the overdue time and `backend_up` need the backend. Each process reads them at most every 10 s, for up to 100 jobs
+ * - The overdue time and the last success cover the jobs that this process schedules, whichever process runs them. Jobs
+ *   that share a label report the longest delay and the oldest success. A job that has never succeeded has no such time.
+ * - Only those two gauges and `backend_up` need the backend. Each process reads them at most every 10 s, for up to 100 jobs
  *   at a time, and a scrape waits at most 0.5 s for the reply.
  * - For each decorator, the calls, the lease gauges and the counters of the manual's alerts start at zero: timeouts, leases
  *   lost as `expired`, `taken` or `session`, and runs that failed or were given up. Other series appear with their first event.

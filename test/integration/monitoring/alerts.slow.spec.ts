@@ -4,7 +4,7 @@ import { Cron, ScheduleModule } from '@nestjs/schedule';
 import { PrometheusExporter, PrometheusSerializer } from '@opentelemetry/exporter-prometheus';
 import { MeterProvider } from '@opentelemetry/sdk-metrics';
 import { Registry } from 'prom-client';
-import { Leader, type Lease, Locked } from 'nestjs-locked';
+import { Leader, type Lease, Locked, LockService, memory } from 'nestjs-locked';
 import { LockOpenTelemetryModule } from 'nestjs-locked/opentelemetry';
 import { LockPrometheusModule } from 'nestjs-locked/prom-client';
 import { boot } from '../../support/nest/application.js';
@@ -47,12 +47,16 @@ const alerts = section
 describe.each([
   ['prom-client', createPromClient],
   ["OpenTelemetry's Prometheus exporter", createOpenTelemetry],
-])('%s, before the first call', (_name, createExporter) => {
+])('%s, before the first call after a deployment', (_name, createExporter) => {
   let lines: string[];
 
   beforeAll(async () => {
     const { module, scrape } = createExporter();
-    const app = await boot({ imports: [module, ScheduleModule.forRoot()], providers: [Tasks] });
+    const backend = memory();
+    const earlier = await boot({ imports: [ScheduleModule.forRoot()], providers: [Tasks] }, { backend });
+    await earlier.get(LockService).runJob('daily-report');
+    const app = await boot({ imports: [module, ScheduleModule.forRoot()], providers: [Tasks] }, { backend });
+    await earlier.close();
     lines = (await scrape()).split('\n');
     await app.close();
   });

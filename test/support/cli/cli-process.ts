@@ -45,8 +45,8 @@ export class CliProcess {
   }
 
   /** Starts the CLI on a terminal. Everything that it prints is in `stdout`. */
-  static onTerminal(args: readonly string[], env?: NodeJS.ProcessEnv): CliProcess {
-    return new CliProcess(args, env, ['python3', '-c', PTY_SCRIPT]);
+  static onTerminal(args: readonly string[], env?: NodeJS.ProcessEnv, launcher: readonly string[] = []): CliProcess {
+    return new CliProcess(args, env, ['python3', '-c', PTY_SCRIPT, ...launcher]);
   }
 
   /** Kills the processes that a failed test has left behind. */

@@ -49,6 +49,11 @@ describe('the command line', () => {
     [['inspect', '--url', URL], 'The key is missing'],
     [['revoke', 'key', '--token', '1e3'], 'decimal digits'],
     [['revoke', 'key', '--token', '1', '--id', 'a'], 'not both'],
+    [['pause-job', 'key', '--url', URL], 'Pass --reason'],
+    [['pause-job', 'key', '--url', URL, '--reason', ' '], 'Pass --reason'],
+    [['pause-job', 'key', '--url', URL, '--reason', 'x'.repeat(201)], '1 to 200 characters'],
+    [['pause-job', 'key', '--url', URL, '--reason', 'two', 'words'], 'Put quotes around'],
+    [['resume-job', '--url', URL], 'The key is missing'],
     [['run', 'key', 'echo'], 'Put -- between'],
     [['run', 'key', '--wait', '10', '--', 'true'], '`--wait` needs a unit'],
     [['run', 'key', '--lease', '500ms', '--', 'true'], '`--lease` must be between 1s'],
@@ -83,7 +88,7 @@ describe('the command line', () => {
     expect(JSON.parse(stdout)).toEqual({ error: { exitCode: 64, message: expect.stringContaining('key is missing') } });
   });
 
-  it.each(['list', 'inspect', 'revoke', 'jobs', 'forget-job', 'run', 'doctor', 'schema'])(
+  it.each(['list', 'inspect', 'revoke', 'jobs', 'pause-job', 'resume-job', 'forget-job', 'run', 'doctor', 'schema'])(
     'has help for %s',
     async (name) => {
       expect((await run('--help')).stdout).toContain(`\n  ${name} `);

@@ -114,7 +114,9 @@ describe.each(EXPORTERS)('metrics with %s', (_name, createExporter) => {
     await Promise.all([exporter.scrape(), exporter.scrape()]);
     await advance(9_999);
     expect((await exporter.scrape()).values('job_overdue_seconds')).toEqual([overdueMs / 1000]);
-    expect(fixture.backend.calls.slice(requests).map(({ operation }) => operation)).toEqual(['ping', 'readMark']);
+    // The job's record and its facts are separate marks.
+    const operations = fixture.backend.calls.slice(requests).map(({ operation }) => operation);
+    expect(operations).toEqual(['ping', 'readMark', 'readMark']);
   });
 
   test('counts the runs of a job by their outcome', async () => {
@@ -134,6 +136,56 @@ describe.each(EXPORTERS)('metrics with %s', (_name, createExporter) => {
     const scrape = await exporter.scrape();
     const count = (outcome: string) => scrape.values('job_runs_total', { backend: 'ledger', lock: 'settle', outcome });
     expect(['done', 'failed', 'givenUp'].map(count)).toEqual([[3], [2], [0]]);
+  });
+
+  test('reports the last success of a job that an earlier process ran, also after a failure', async () => {
+    const earlier = fixture.createLocker();
+    await earlier.job('settle', every(60_000)).ring(() => 1);
+    const { lastSuccess } = await earlier.jobStatus('settle');
+    await earlier.close();
+    await advance(60_000);
+
+    const instrumentation = exporter.attach(fixture.locker);
+    const job = fixture.locker.job('settle', every(60_000), { label: 'settle' });
+    fixture.locker.job('never', every(60_000), { label: 'never' });
+    await failure(job.ring(() => Promise.reject(new Error('The bank is down.'))));
+    const read = async () => (await exporter.scrape()).values('job_last_success_timestamp_seconds');
+    expect(await read()).toEqual([Number(lastSuccess) / 1000]);
+
+    // A final 0 would say that the job has not succeeded since 1970.
+    instrumentation.close();
+    expect(await read()).not.toContain(0);
+  });
+
+  test('follows the successes of other processes, and reports the oldest of the jobs that share a label', async () => {
+    exporter.attach(fixture.locker);
+    const other = fixture.createLocker();
+    const succeed = async (key: string) => {
+      await other.job(key, every(60_000)).runNow(() => 1);
+      await advance(10_000);
+      return Number((await other.jobStatus(key)).lastSuccess) / 1000;
+    };
+    const read = async () => (await exporter.scrape()).values('job_last_success_timestamp_seconds', { lock: 'report' });
+    for (const key of ['a', 'b']) fixture.locker.job(key, every(60_000), { label: 'report' });
+
+    const [first, second] = [await succeed('a'), await succeed('b')];
+    expect(await read()).toEqual([first]);
+    await succeed('a');
+    expect(await read()).toEqual([second]);
+  });
+
+  test('does not report a job as overdue while it is paused, or for the time of its pause', async () => {
+    exporter.attach(fixture.locker);
+    await fixture.locker.job('settle', every(60_000)).ring(() => 1);
+    const operator = fixture.createLocker();
+    const read = async () => (await exporter.scrape()).values('job_overdue_seconds');
+
+    await operator.pauseJob('settle', { reason: 'The bank is down' });
+    await advance(3_600_000);
+    expect(await read()).toEqual([0]);
+    await operator.resumeJob('settle');
+    await advance(10_000);
+    expect(await read()).toEqual([10]);
   });
 
   test('starts the series that the alerts need at zero, and adds the others when they occur', async () => {

@@ -1,0 +1,57 @@
+/* How scheduled jobs are shown to people. */
+
+import { formatDuration } from '../../core/operations/describe-lock.js';
+import type { JobInfo } from '../../core/operations/lock-info.js';
+import { formatKey } from './lock-views.js';
+import { type Output, styled, type Text } from './output.js';
+import { printTable } from './table.js';
+
+const OUTCOMES = { done: styled('green', 'done'), failed: styled('red', 'failed'), givenUp: styled('red', 'given up') };
+
+/** The cells by the title of their column. A column is left out if it is empty for every job. */
+const COLUMNS: Readonly<Record<string, (job: JobInfo) => Text>> = {
+  Key: ({ key }) => formatKey(key),
+  Method: ({ method = '-' }) => method,
+  'Last run': ({ lastRun }) => formatTime(lastRun?.startedAt),
+  Outcome: ({ lastRun }) => (lastRun ? OUTCOMES[lastRun.outcome] : '-'),
+  Took: ({ lastRun }) => (lastRun ? formatDuration(lastRun.endedAt.getTime() - lastRun.startedAt.getTime()) : '-'),
+  'Ran on': ({ lastRun }) => describeProcess(lastRun),
+  'Last success': ({ lastSuccess }) => formatTime(lastSuccess),
+  'Last error': describeLastError,
+  'Running on': ({ running }) => describeProcess(running),
+  'Next due': ({ nextDue }) => formatTime(nextDue),
+  Notes: getNotes,
+  Reason: ({ paused }) => paused?.reason ?? '',
+};
+
+export function printJobTable(output: Output, jobs: readonly JobInfo[]): void {
+  const rows = jobs.map((job) => Object.values(COLUMNS).map((getCell) => getCell(job)));
+  printTable(output, Object.keys(COLUMNS), rows);
+}
+
+function describeProcess(run: JobInfo['running']): string {
+  return run?.instance === undefined ? '' : `${run.instance} on ${String(run.host)}, pid ${String(run.pid)}`;
+}
+
+function describeLastError({ lastError }: JobInfo): string {
+  if (!lastError) return '';
+
+  const { name, code, at } = lastError;
+  const kind = code === undefined ? name : `${name} (${code})`;
+  return `${kind} at ${formatTime(at)}`;
+}
+
+function getNotes({ running, paused, overdueMs, failingMs, error }: JobInfo): Text {
+  if (error !== undefined) return styled('red', 'invalid record');
+
+  const notes: string[] = [];
+  if (paused) notes.push(`paused since ${formatTime(paused.since)}`);
+  if (running) notes.push(`running since ${formatTime(running.startedAt)}`);
+  if (overdueMs > 0) notes.push(`overdue by ${formatDuration(overdueMs)}`);
+  if (failingMs > 0) notes.push(`failing for ${formatDuration(failingMs)}`);
+  return styled('yellow', notes.join(', '));
+}
+
+function formatTime(time: Date | undefined): string {
+  return time?.toISOString().replace(/\.\d+Z$/, 'Z') ?? '-';
+}
