@@ -4,7 +4,7 @@ import type { Locker } from '../../core/locker.js';
 import type { Job } from '../../core/recipes/once/job.js';
 import { ignoreCommittedTick } from '../../core/recipes/once/tick-fence.js';
 import { getCronJobSchedule } from '../schedule/cron-job.js';
-import { isDirectCall, ringOrWarn } from '../schedule/direct-calls.js';
+import { isDirectCall, ringOrThrow } from '../schedule/direct-calls.js';
 import { getFullKey, getJobTable } from '../schedule/job-table.js';
 import { type DeclaredTimer, getDeclaredSchedule, getDeclaredTimer } from '../schedule/method.schedule.js';
 import { getBoundLocker } from './lock.binding.js';
@@ -47,7 +47,7 @@ export async function callJob(
 
   const action = takeAction(rule);
   if (action) await action(job, body);
-  else if (isDirectCall(locker, job, timer)) await ringOrWarn(job, ignoreCommittedTick(body), name);
+  else if (isDirectCall(locker, job, timer)) await ringOrThrow(locker, job, ignoreCommittedTick(body), name);
   else await job.ring(ignoreCommittedTick(body));
 }
 

@@ -1,16 +1,17 @@
 /*
  * A call of a `once: 'tick'` method runs only a tick that is due. The job's timer relies on that, but a direct call,
- * such as one from an admin route, usually expects the job to run. A direct call that is skipped therefore gets a warning.
+ * such as one from an admin route, usually expects the job to run. A direct call that is skipped therefore throws.
  *
  * The timers mark their calls in the async context, which also passes through the decorators above `@Locked`.
  *
- * - A direct call during the startup is a catch-up, and gets no warning.
- * - An interval can only be identified by its delay, so a call from another `@Interval` with that delay gets none either.
+ * - A direct call during the startup is a catch-up, and does not throw.
+ * - An interval can only be identified by its delay, so a call from another `@Interval` with that delay does not throw either.
  * - A timer that the application has created counts as a direct caller, unless it replaces the job's named `CronJob`.
  */
 
 import { ContextSlot } from '../../core/async-context/context-slot.js';
 import type { Locker } from '../../core/locker.js';
+import { getProbe } from '../../core/locker-probe.js';
 import type { Job } from '../../core/recipes/once/job.js';
 import type { JobWork } from '../../core/recipes/once/pending-ticks.js';
 import { warnOnce } from '../../core/warnings/warn.js';
@@ -46,16 +47,24 @@ export function isDirectCall(locker: Locker, job: Job, timer: DeclaredTimer): bo
   return isChecked && callingTimer.getStore() !== identify(timer);
 }
 
-/** Like `job.ring()`, but warns once per method if `work` does not run. */
-export async function ringOrWarn(job: Job, work: JobWork, methodName: string): Promise<void> {
+/**
+ * Like `job.ring()`, for a direct call.
+ *
+ * @throws LockUsageError or LockShutdownError if `work` does not run, unless `strict` allows that
+ */
+export async function ringOrThrow(locker: Locker, job: Job, work: JobWork, methodName: string): Promise<void> {
   const call = { hasRun: false };
   await job.ring((lease) => {
     call.hasRun = true;
     return work(lease);
   });
-  if (call.hasRun || job.signal.aborted) return;
-  warnOnce(
-    'job-not-due',
-    `${methodName} was called directly and did not run, because a method with \`once: 'tick'\` runs only for a tick that is due and not yet done. To run the job now, call LockService.runJob() with its key. If the call comes from your own timer or catch-up on every instance, keep it: runJob() would run the job on each of them.`,
-  );
+  if (call.hasRun) return;
+
+  const { strict } = getProbe(locker).context;
+  if (strict?.refuses('job-not-due')) job.signal.throwIfAborted();
+  if (job.signal.aborted) return;
+
+  const message = `${methodName} was called directly and did not run, because a method with \`once: 'tick'\` runs only for a tick that is due and not yet done. To run the job now, call LockService.runJob() with its key. If the call comes from your own timer on every instance, use LockService.scheduleJob(), because runJob() would run the job on each of them.`;
+  strict?.check('job-not-due', message);
+  warnOnce('job-not-due', message);
 }

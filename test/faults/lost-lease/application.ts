@@ -58,7 +58,7 @@ export class Application {
     @Module({
       imports: [
         ...(database.imports ?? []),
-        LockModule.forRoot({ backend: url, strict: true, ...options, ...limits }),
+        LockModule.forRoot({ backend: url, strict: { allow: ['job-not-due'] }, ...options, ...limits }),
         ...imports,
       ],
       providers: [SlowModule, ...(database.providers ?? []), ...providers],

@@ -14,10 +14,7 @@ import {
   LockUsageError,
   memory,
 } from 'nestjs-locked';
-import { allowWarnings } from '../../support/allow-warnings.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
-
-allowWarnings(/^NESTJS_LOCKED_JOB Settle\.run was called directly/);
 
 @Module({})
 class Root {}

@@ -12,8 +12,6 @@ import { importCode, replacePassage } from './import-example.js';
 
 // The cron package prints this if its process is delayed while it schedules a tick.
 allowWarnings(/^\[Cron\] Missed execution deadline/);
-// One test calls a job in place of its timer.
-allowWarnings(/^NESTJS_LOCKED_JOB SettlementService\.settle was called directly/);
 
 interface Example {
   readonly AppModule: Type;
@@ -106,10 +104,12 @@ it('does not let a worker run a tick from which another instance has returned ea
   const worker = await start(replacePassage(withRole('worker'), 'ScheduleModule.forRoot(),', schedulesOff));
   const web = await start(withRole('web'));
   await until(() => getTicks('web').length > 0);
-  await worker.service.settle();
+  const callWorker = (): Promise<void> =>
+    worker.service.settle().catch((error: unknown) => expect(String(error)).toContain('was called directly'));
+  await callWorker();
   await web.app.get(SchedulerRegistry).getCronJobs().values().next().value?.stop();
   await until(async () => {
-    await worker.service.settle();
+    await callWorker();
     return getLines().includes('Settling');
   });
   expect(getTicks('worker').filter((tick) => getTicks('web').includes(tick))).toEqual([]);

@@ -4,6 +4,7 @@ import type { JobFactsRepository } from './job-facts.repository.js';
 import type { JobRecordRepository } from './job-record.repository.js';
 import type { JobThrottles } from './job-throttle.js';
 import type { Schedule } from './schedule.js';
+import type { TimerState } from './timer-state.js';
 
 /** The parts of a job that the application can replace while the job exists. */
 export interface JobDefinition {
@@ -22,6 +23,7 @@ export interface JobRuntime {
   readonly facts: JobFactsRepository;
   readonly retryLoop: RetryLoop;
   readonly throttles: JobThrottles;
+  readonly timer: TimerState;
   /** Aborts when the job is stopped, or a shutdown begins. No run starts afterwards. */
   readonly stopSignal: AbortSignal;
   /** Aborts when the current run must stop too: with `Job.stop()`, or when the drain of a shutdown has passed. */

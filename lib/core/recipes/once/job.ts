@@ -14,6 +14,7 @@ import { findMovedTick, findTickToCatchUp, RecordCorrector } from './schedule-ch
 import type { TickTrigger } from './pause-watch.js';
 import type { JobWork } from './pending-ticks.js';
 import { MAX_CLOCK_AHEAD_MS, TickRunner } from './tick-runner.js';
+import { TimerState } from './timer-state.js';
 
 /** Timers can fire slightly early. */
 const TIMER_TOLERANCE_MS = 50;
@@ -60,6 +61,7 @@ export class Job {
       facts,
       retryLoop,
       throttles,
+      timer: new TimerState(),
       stopSignal,
       interruptSignal,
     };
@@ -85,6 +87,11 @@ export class Job {
   /** @internal With `true`, a tick waits for the current run of this process even after `maxHold`. */
   setWaitForCompletion(isSet: boolean): void {
     this.#runner.openRuns.waitsForCompletion = isSet;
+  }
+
+  /** @internal While `isStopped` returns `true`, this process neither catches up nor takes over. */
+  setTimerCheck(isStopped: () => boolean): void {
+    this.#runtime.timer.isStopped = isStopped;
   }
 
   /** @internal With `true`, fewer runs may stay open, because each keeps a connection of the application's pool. */
@@ -125,7 +132,8 @@ export class Job {
     const passedOver = this.#findPassedOverTick(tick);
     this.#lastRing = { at, tick };
     const ticks = passedOver === undefined ? [tick] : [passedOver, tick];
-    await Promise.all(ticks.map((each) => this.#runner.enqueue(each, work)));
+    const accepted = this.#runtime.timer.accept(work);
+    await Promise.all(ticks.map((each) => this.#runner.enqueue(each, accepted)));
   }
 
   /**
@@ -185,7 +193,7 @@ export class Job {
     if (isUnsettled && (now - throttledMs - tick <= withinMs || record.run?.tick === tick)) ticks.push(tick);
 
     try {
-      if (this.signal.aborted) return;
+      if (this.signal.aborted || this.#runtime.timer.isStopped()) return;
       await Promise.all(ticks.map((each) => trigger((work) => this.#runner.enqueue(each, work))));
     } finally {
       await this.#corrector.correct(snapshot, movedTick);

@@ -174,6 +174,11 @@ export class TickRunner {
       return undefined;
     }
 
+    if (!this.job.timer.mayStart(work)) {
+      this.#pendingTicks.settle(tick);
+      return undefined;
+    }
+
     const lateRun = overtakesLateRun(record, tick) ? record.run : undefined;
     const earlierAttempts = lateRun ? 0 : (record.run?.attempt ?? 0);
 

@@ -1,3 +1,4 @@
+import { jest } from '@jest/globals';
 import { Inject } from '@nestjs/common';
 import { Cron, Interval, ScheduleModule, SchedulerRegistry } from '@nestjs/schedule';
 import { Test } from '@nestjs/testing';
@@ -36,20 +37,19 @@ function defineJob(decorators: MethodDecorator[], work: () => unknown = () => un
   return Report;
 }
 
-function expectOneWarning({ name }: { name: string }): void {
-  const pattern = String.raw`^NESTJS_LOCKED_JOB ${name}\.write was called directly and did not run.*runJob\(\)`;
-  expect(warnings).toEqual([expect.stringMatching(pattern)]);
+const NOT_RUN = /\.write was called directly and did not run.*runJob\(\)/;
+
+function expectOneError(): void {
+  expect(fleet.errors.splice(0).map(String)).toEqual([expect.stringMatching(NOT_RUN)]);
 }
 
 describe.each(TIMERS)('a job with %s', (_, timer) => {
-  it('warns once about skipped direct calls, even right after a tick, and runJob() runs it', async () => {
+  it('rejects a direct call that does not run, even right after a tick, and runJob() runs it', async () => {
     const Report = defineJob([timer()]);
     const app = await fleet.start([Report]);
     await fleet.advance(MINUTE);
-    await app.get(Report).write();
-    await app.get(Report).write();
+    await expect(app.get(Report).write()).rejects.toThrow(NOT_RUN);
     expect(fleet.runs).toHaveLength(1);
-    expectOneWarning(Report);
 
     await app.get(LockService).runJob('report');
     expect(fleet.runs).toHaveLength(2);
@@ -87,15 +87,13 @@ describe.each(TIMERS)('a job with %s', (_, timer) => {
     expect(warnings).toEqual([]);
   });
 
-  it('warns on an instance whose timers are off, but not about a call that runs', async () => {
+  it('rejects a call on an instance whose timers are off, unless it runs', async () => {
     const Report = defineJob([timer()]);
     const app = await fleet.start([Report], { cronJobs: false, intervals: false });
     await fleet.advance(MINUTE - 1);
     await app.get(Report).write();
-    const [runs, earlierWarnings] = [fleet.runs.length, [...warnings]];
-    await app.get(Report).write();
-    expect([runs, earlierWarnings]).toEqual([1, []]);
-    expectOneWarning(Report);
+    await expect(app.get(Report).write()).rejects.toThrow(NOT_RUN);
+    expect(fleet.runs).toHaveLength(1);
   });
 });
 
@@ -111,16 +109,16 @@ it.each(['onModuleInit', 'onApplicationBootstrap'])("is quiet about the applicat
   expect(warnings).toEqual([]);
 });
 
-it('warns if the application calls fireOnTick()', async () => {
+it('fails if the application calls fireOnTick()', async () => {
   const Report = defineJob([everyMinute()]);
   const app = await fleet.start([Report]);
   await fleet.advance(MINUTE);
   await app.get(SchedulerRegistry).getCronJob('report').fireOnTick();
   await fleet.advance(0);
-  expectOneWarning(Report);
+  expectOneError();
 });
 
-it('warns if another job calls the method', async () => {
+it('fails if another job calls the method', async () => {
   const Report = defineJob([Cron('0 3 1 1 *')]);
   class Closing {
     @Inject(Report) readonly report!: { write(): Promise<void> };
@@ -133,7 +131,7 @@ it('warns if another job calls the method', async () => {
   }
   await fleet.start([Report, Closing]);
   await fleet.advance(MINUTE);
-  expectOneWarning(Report);
+  expectOneError();
 });
 
 it("is quiet about the calls of a CronJob that has replaced the job's own", async () => {
@@ -151,13 +149,45 @@ it("is quiet about the calls of a CronJob that has replaced the job's own", asyn
   expect(warnings).toEqual([]);
 });
 
-it('is quiet about a call that the shutdown has skipped', async () => {
+it('rejects a call that the shutdown has skipped', async () => {
   const Report = defineJob([everyMinute()]);
   const app = await fleet.start([Report]);
   const report = app.get(Report);
   await fleet.stop();
-  await report.write();
-  expect(warnings).toEqual([]);
+  await expect(report.write()).rejects.toMatchObject({ code: 'LOCK_SHUTDOWN' });
+});
+
+it('only warns, once, if `strict` allows it', async () => {
+  const Report = defineJob([everyMinute()]);
+  const app = await fleet.start([Report], {}, { strict: { allow: ['job-not-due'] } });
+  await app.get(Report).write();
+  await app.get(Report).write();
+  expect(warnings).toEqual([expect.stringMatching(NOT_RUN)]);
+});
+
+it.each([false, true])('is quiet if a stall makes the timer fire twice (waitForCompletion: %s)', async (waits) => {
+  const Report = defineJob([Cron('* * * * *', { name: 'report', waitForCompletion: waits })]);
+  const app = await fleet.start([Report]);
+  // The process stalls while `cron` computes its next delay, which is then negative.
+  jest.spyOn(app.get(SchedulerRegistry).getCronJob('report').cronTime, 'getTimeout').mockReturnValueOnce(-10);
+  jest.spyOn(console, 'warn').mockImplementation(() => undefined);
+  await fleet.advance(MINUTE);
+  expect([fleet.runs, fleet.errors, warnings]).toEqual([['05T02:01:00'], [], []]);
+});
+
+it("is quiet about a timer's call that had to wait for a call of fireOnTick()", async () => {
+  const timer = Cron('* * * * *', { name: 'report', waitForCompletion: true });
+  const Report = defineJob([timer], () => fleet.runs.length === 1 && sleep(MINUTE));
+  const first = await fleet.start([Report]);
+  const cronJob = first.get(SchedulerRegistry).getCronJob('report');
+  void cronJob.stop();
+  await fleet.advanceTo('05T02:01:30');
+  cronJob.start();
+  void cronJob.fireOnTick();
+  await fleet.advance(SECOND);
+  await fleet.start([Report]);
+  await fleet.advanceTo('05T02:02:40');
+  expect([fleet.runs, fleet.errors, warnings]).toEqual([['05T02:01:00', '05T02:02:00'], [], []]);
 });
 
 it('is quiet after fake.timeout() in an application whose LockService is fake', async () => {

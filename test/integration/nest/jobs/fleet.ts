@@ -7,6 +7,7 @@ import {
   type LockBackend,
   Locked,
   Locker,
+  type LockModuleOptions,
   memory,
   type OnceLockedOptions,
 } from 'nestjs-locked';
@@ -52,7 +53,7 @@ class Fleet {
   async start(
     providers: Provider[] = [],
     options: ScheduleModuleOptions = {},
-    lockOptions: { readonly namespace?: string } = {},
+    lockOptions: Pick<LockModuleOptions, 'namespace' | 'strict'> = {},
   ): Promise<INestApplicationContext> {
     const metadata = { imports: [ScheduleModule.forRoot(options)], providers };
     const app = await boot(metadata, { backend: this.backend, ...lockOptions });

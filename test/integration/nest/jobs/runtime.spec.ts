@@ -2,11 +2,8 @@ import { jest } from '@jest/globals';
 import { Cron, SchedulerRegistry } from '@nestjs/schedule';
 import { CronJob, CronTime } from 'cron';
 import { Locked, LockService, type ScheduleJobOptions } from 'nestjs-locked';
-import { allowWarnings } from '../../../support/allow-warnings.js';
 import { IS_NESTJS_10 } from '../../../support/nestjs-version.js';
 import { formatTime, HOUR, MINUTE, SECOND, sleep, useFleet } from './fleet.js';
-
-allowWarnings(/^NESTJS_LOCKED_JOB Report\.write was called directly/);
 
 const fleet = useFleet();
 const startLocks = async (): Promise<LockService> => (await fleet.start()).get(LockService);
@@ -170,7 +167,7 @@ describe('LockService.runJob()', () => {
     const runJob = () => app.get(LockService).runJob('report', { namespace: 'billing' });
     await fleet.advanceTo('05T09:00');
     expect(fleet.errors.splice(0)).toEqual([fault]);
-    await app.get(Report).write();
+    await expect(app.get(Report).write()).rejects.toThrow('was called directly');
     expect(fleet.runs).toHaveLength(1);
     await expect(runJob()).rejects.toBe(fault);
     await runJob();
@@ -190,19 +187,19 @@ describe('LockService.runJob()', () => {
   });
 
   it('does not force a later call from a timer that the run has started', async () => {
-    let later: Promise<void> | undefined;
+    let later: Promise<unknown> | undefined;
     class Report {
       @Cron('0 1 * * *', { timeZone: 'UTC' })
       @Locked('report', { once: 'tick' })
       write(): Promise<void> {
         fleet.recordRun();
-        later ??= sleep(SECOND).then(() => this.write());
+        later ??= sleep(SECOND).then(() => this.write().catch(String));
         return Promise.resolve();
       }
     }
     await (await fleet.start([Report])).get(LockService).runJob('report');
     await fleet.advance(SECOND);
-    await later;
+    expect(await later).toContain('was called directly');
     expect(fleet.runs).toHaveLength(1);
   });
 });

@@ -2,11 +2,8 @@ import { Injectable, type OnApplicationBootstrap } from '@nestjs/common';
 import { Cron, Interval, SchedulerRegistry, Timeout } from '@nestjs/schedule';
 import { CronJob, CronTime } from 'cron';
 import { Locked, LockService } from 'nestjs-locked';
-import { allowWarnings } from '../../../support/allow-warnings.js';
 import { IS_NESTJS_10 } from '../../../support/nestjs-version.js';
 import { formatTime, MINUTE, SECOND, sleep, useFleet } from './fleet.js';
-
-allowWarnings(/^NESTJS_LOCKED_JOB Report\.write was called directly/);
 
 const fleet = useFleet();
 const UTC = { timeZone: 'UTC' };
@@ -122,7 +119,7 @@ describe('a @Cron job', () => {
     const Report = fleet.defineJob(Cron('0 4 * * *', { timeZone: 'UTC+3' }));
     const app = await fleet.start([Report], { cronJobs: false });
     await app.get(Report).write();
-    await app.get(Report).write();
+    await expect(app.get(Report).write()).rejects.toThrow('was called directly');
     expect(fleet.runs).toEqual(['05T01:00:00']);
   });
 });

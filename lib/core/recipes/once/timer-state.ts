@@ -1,0 +1,23 @@
+import type { JobWork } from './pending-ticks.js';
+
+/**
+ * Whether the application has stopped a job's timer in this process. A current run then continues, but the ticks that the
+ * process is waiting for do not start here. They stay open for other processes.
+ */
+export class TimerState {
+  isStopped: () => boolean = () => false;
+  readonly #independentWork = new WeakSet<JobWork>();
+
+  /** Returns the work to enqueue for a call. If the timer is already stopped, the call comes from elsewhere, and may run. */
+  accept(work: JobWork): JobWork {
+    if (!this.isStopped()) return work;
+
+    const independent: JobWork = (lease) => work(lease);
+    this.#independentWork.add(independent);
+    return independent;
+  }
+
+  mayStart(work: JobWork): boolean {
+    return this.#independentWork.has(work) || !this.isStopped();
+  }
+}
