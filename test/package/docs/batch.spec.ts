@@ -33,7 +33,7 @@ it('sells each seat once to a crowd that clicks three times, and fails only a bu
   const options = { type: 'postgres', url: server.adminUrl, entities, dropSchema: true, synchronize: true } as const;
   const dataSource = await new DataSource(options).initialize();
   const providers = [TicketService, { provide: DataSource, useValue: dataSource }];
-  const app = await boot({ providers }, { backend: memory({ singleProcess: true }), strict: true, wait: '1m' });
+  const app = await boot({ providers }, { backend: memory({ singleProcess: true }), wait: '1m' });
   try {
     await dataSource.manager.insert(Concert, { id: 1, seats: 50 });
     log.mockClear();

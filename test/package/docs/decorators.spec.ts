@@ -97,7 +97,7 @@ beforeEach(async () => {
   const { ImportsController } = await importCode<{ ImportsController: Type }>(code);
   const [port = 0] = await freePorts(1);
   const url = `127.0.0.1:${port}`;
-  const imports = [LockModule.forRoot({ backend: memory(), strict: true })];
+  const imports = [LockModule.forRoot({ backend: memory() })];
   const module = await Test.createTestingModule({ imports, controllers: [ImportsController, OtherImports] }).compile();
   module.useLogger(false);
   const options = { package: 'shop', packageDefinition, url, gracefulShutdown: false };

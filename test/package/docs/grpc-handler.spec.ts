@@ -26,7 +26,7 @@ const SHIPPED = { text: `order ${id} is shipped` };
 
 async function startExample(transport: 'TCP' | 'gRPC', code: string): Promise<Worker> {
   const { ShipmentsController } = await importCode<{ ShipmentsController: Type }>(code);
-  const imports = [LockModule.forRoot({ backend: memory(), strict: true })];
+  const imports = [LockModule.forRoot({ backend: memory() })];
   return await startWorker(transport, { imports, controllers: [ShipmentsController] });
 }
 

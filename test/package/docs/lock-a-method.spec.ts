@@ -29,7 +29,7 @@ let app: INestApplicationContext;
 async function start(code: string, options: Options = {}): Promise<Example> {
   const exported = await importExample<Record<string, Type<Example>>>({ 'example.ts': code });
   const [provider] = Object.values(exported) as [Type<Example>];
-  app = await boot({ providers: [provider] }, { backend: memory(), strict: true, ...options });
+  app = await boot({ providers: [provider] }, { backend: memory(), ...options });
   return app.get(provider);
 }
 
@@ -80,7 +80,7 @@ it('send() locks an invoice only for the tenant of its request', async () => {
       }
       ${code}`,
   });
-  app = await boot({ providers: [CurrentTenant, InvoicesService] }, { backend: memory(), strict: true, wait: 0 });
+  app = await boot({ providers: [CurrentTenant, InvoicesService] }, { backend: memory(), wait: 0 });
   const sendAs = (tenant: string) => async () => {
     const contextId = ContextIdFactory.create();
     app.registerRequestByContextId({ tenant }, contextId);

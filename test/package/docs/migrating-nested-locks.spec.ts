@@ -77,7 +77,6 @@ async function startNewInstance(code: string) {
       }),
       LockModule.forRoot({
         backend: redis({ url: server.adminUrl, prefix: '', compat: 'redlock' }),
-        strict: true,
       }),
     ],
     providers: [PaymentService, { provide: WalletService, useClass: Wallets }],
