@@ -244,17 +244,20 @@ describe('a missing member of BullMQ', () => {
   it.each([
     ['Worker', 'whenCurrentJobsFinished', Worker.prototype],
     ['WorkerHost', 'worker', WorkerHost.prototype],
-  ])('causes one warning at startup: %s.%s', async (type, member, prototype) => {
+  ])('causes one warning at startup if the risk is accepted: %s.%s', async (type, member, prototype) => {
     const warn = jest.spyOn(Logger.prototype, 'warn').mockImplementation(() => undefined);
     const descriptor = Object.getOwnPropertyDescriptor(prototype, member)!;
     Reflect.deleteProperty(prototype, member);
-    const app = await boot({
-      imports: [
-        BullModule.forRoot({ connection: { url: server.url } }),
-        BullModule.registerQueue({ name: QUEUE }, { name: REFUNDS }),
-      ],
-      providers: [Settlement, SettlementWorker, RefundWorker],
-    }).finally(() => Object.defineProperty(prototype, member, descriptor));
+    const app = await boot(
+      {
+        imports: [
+          BullModule.forRoot({ connection: { url: server.url } }),
+          BullModule.registerQueue({ name: QUEUE }, { name: REFUNDS }),
+        ],
+        providers: [Settlement, SettlementWorker, RefundWorker],
+      },
+      { backend: 'memory:', strict: { allow: ['module-missing-internal'] } },
+    ).finally(() => Object.defineProperty(prototype, member, descriptor));
     await Promise.all([SettlementWorker, RefundWorker].map((host) => app.get(host).worker.waitUntilReady()));
     await app.close();
     const warnings = warn.mock.calls.flat();

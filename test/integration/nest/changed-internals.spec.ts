@@ -1,5 +1,5 @@
 import { jest } from '@jest/globals';
-import { Controller, Logger, Module, type ModuleMetadata } from '@nestjs/common';
+import { Controller, Logger, Module, type ModuleMetadata, SetMetadata } from '@nestjs/common';
 import { ModulesContainer, NestFactory } from '@nestjs/core';
 import { Module as ModuleRecord } from '@nestjs/core/injector/module.js';
 import { CqrsModule, EventBus } from '@nestjs/cqrs';
@@ -8,6 +8,7 @@ import { EventPattern, ServerKafka, ServerRMQ, ServerTCP } from '@nestjs/microse
 import { Locked, LockModule, memory } from 'nestjs-locked';
 import { boot } from '../../support/nest/application.js';
 import { IS_NESTJS_10, NO_SERVER_LIST } from '../../support/nestjs-version.js';
+import { refusalOf } from '../../support/refusal-of.js';
 
 // Each test imitates a future version by taking one member away from the installed packages.
 describe('a missing internal of NestJS', () => {
@@ -76,16 +77,39 @@ describe('a missing internal of NestJS', () => {
     expect(warnings[0]).toMatch(/`gracefulShutdown: true`, and end your streams .* without a limit/);
   });
 
-  it('causes a warning for `_on` of EventEmitter2', async () => {
-    remove(EventEmitter2.prototype, '_on');
-    await start({ imports: [EventEmitterModule.forRoot()] });
-    expect(warnings).toEqual([expect.stringMatching(/`EventEmitter2\._on`.* unsafe.* `reentrant: false`/)]);
-  });
+  /** A BullMQ processor whose base class has no `worker`. */
+  @SetMetadata('bullmq:processor_metadata', { name: 'orders' })
+  class Processor {}
 
-  it('causes a warning for the subject of the CQRS EventBus', async () => {
-    remove(EventBus.prototype, 'subject$');
-    await start({ imports: [CqrsModule.forRoot()] });
-    expect(warnings).toEqual([expect.stringMatching(/`EventBus\.subject\$`.* unsafe.* `reentrant: false`/)]);
+  describe.each<[string, ModuleMetadata, () => void, RegExp]>([
+    [
+      'EventEmitter2._on',
+      { imports: [EventEmitterModule.forRoot()] },
+      () => remove(EventEmitter2.prototype, '_on'),
+      /unsafe.* `reentrant: false`/,
+    ],
+    [
+      'EventBus.subject$',
+      { imports: [CqrsModule.forRoot()] },
+      () => remove(EventBus.prototype, 'subject$'),
+      /unsafe.* `reentrant: false`/,
+    ],
+    ['WorkerHost.worker', { providers: [Processor] }, () => undefined, /Close the workers/],
+  ])('%s, without which a lock is unsafe', (member, metadata, removeMember, advice) => {
+    beforeEach(removeMember);
+
+    it('fails the startup', async () => {
+      const startup = start(metadata);
+      await expect(startup).rejects.toMatchObject(refusalOf('module-missing-internal'));
+      await expect(startup).rejects.toThrow(member);
+    });
+
+    it('only causes a warning if the risk is accepted', async () => {
+      const app = await boot(metadata, { backend: memory(), strict: { allow: ['module-missing-internal'] } });
+      await app.close();
+      expect(warnings).toEqual([expect.stringContaining(member)]);
+      expect(warnings[0]).toMatch(advice);
+    });
   });
 
   it.each(['groupId', 'brokers', 'client', 'consumer', 'handleMessage'])(

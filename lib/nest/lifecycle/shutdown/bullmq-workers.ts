@@ -1,7 +1,7 @@
 import type { DiscoveryService } from '@nestjs/core';
 import { addInterceptor } from '../../../core/util/intercept.js';
 import { discoverInstances } from '../instances.js';
-import { warnAboutMissingInternal } from '../missing-internal.js';
+import { reportUnsafeMissingInternal, warnAboutMissingInternal } from '../missing-internal.js';
 
 /** The part of a BullMQ worker that is used here. */
 interface Worker {
@@ -16,15 +16,15 @@ interface WorkerHost {
   readonly worker?: Worker;
 }
 
-/** Warns if a member that {@link closeBullWorkers} needs is missing. Call it after the workers have been created. */
+/** Reports a missing member that {@link closeBullWorkers} needs. Call it after the workers have been created. */
 export function checkBullWorkers(discovery: DiscoveryService): void {
   const hosts = findHosts(discovery);
 
   if (hosts.some((host) => !('worker' in host))) {
-    warnAboutMissingInternal(
+    reportUnsafeMissingInternal(
+      discovery,
       'WorkerHost.worker',
       'BullMQ workers keep taking jobs during a shutdown, and those jobs can lose their locks. Close the workers in `beforeApplicationShutdown()`.',
-      { unsafe: true },
     );
   }
 
