@@ -134,6 +134,7 @@ const writeInCallback = (query: (sql: string, callback: Callback) => unknown) =>
 describe('on PostgreSQL', () => {
   const bank = useBank('postgres');
   const mikroOrms = listClients('postgres').filter((name) => name.startsWith('MikroORM'));
+  const hosts = listClients('postgres').filter((name) => name.endsWith('nestjs-cls'));
 
   describeClient('the plain driver', bank, 'joinTransactions(pool)');
   describeClient('postgres.js', bank, 'currentTransaction(sql)');
@@ -215,8 +216,10 @@ describe('on PostgreSQL', () => {
     });
   });
 
-  describe('a TransactionHost', () => {
-    const { run, expectRefused } = useClient('Drizzle and nestjs-cls', bank);
+  describe.each(hosts)('a TransactionHost with %s', (name) => {
+    const { run, expectRefused } = useClient(name, bank);
+
+    it('refuses a write on the injected client', () => expectRefused(() => client.writeInjected!(1, 0)));
 
     it.each(['REQUIRES_NEW', 'NOT_SUPPORTED'])(
       'refuses a write under %s, except in detached()',
