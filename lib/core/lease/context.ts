@@ -43,8 +43,6 @@ export interface IncidentListener<Lease = object> {
   /** A newer tick of a job proceeds, although the run with this lease has not ended. */
   onRunLeftBehind(lease: Lease): void;
   onTicksSkipped(lease: Lease, cause: SkipCause): void;
-  /** The holder of this lease skips a tick, because the last attempt at it has outlasted `maxHold`. */
-  onLastAttemptLate(lease: Lease): void;
   /** This process has left the first tick of a job because of `pauseJob()`. */
   onJobPaused(storeKey: string, reason: string): void;
 }

@@ -33,7 +33,6 @@ type Kind =
   | 'long holds'
   | 'runs left behind'
   | 'skipped ticks'
-  | 'unfinished ticks'
   | 'paused jobs'
   | 'reporting failures';
 
@@ -129,15 +128,6 @@ export class IncidentLog {
     this.#skipReportedAt.set(lease, now);
     if (!this.#limiter.admit('skipped ticks', lease.storeKey)) return;
     this.#warn(`${this.#describeRun(lease)} This process skips the job's ticks. ${SKIP_ADVICE[cause]}`);
-  }
-
-  /** The job record does not show whether that attempt is still running. */
-  logLateLastAttempt({ storeKey }: HeldLease): void {
-    if (!this.#limiter.admit('unfinished ticks', storeKey)) return;
-
-    this.#warn(
-      `This process skips a tick of the job ${quote(storeKey)}, because the last of three attempts has outlasted \`maxHold\`, and its end is not recorded. If the job is only slow, raise \`maxHold\`. Otherwise, check whether it hangs or crashes its process.`,
-    );
   }
 
   logPausedJob(storeKey: string, reason: string): void {

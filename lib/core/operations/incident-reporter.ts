@@ -60,10 +60,6 @@ export class IncidentReporter implements IncidentListener<HeldLease> {
     this.log?.logSkippedTicks(lease, cause);
   }
 
-  onLastAttemptLate(lease: HeldLease): void {
-    this.log?.logLateLastAttempt(lease);
-  }
-
   onJobPaused(storeKey: string, reason: string): void {
     this.log?.logPausedJob(storeKey, reason);
   }

@@ -11,6 +11,8 @@ const TICK_MS = 2_000;
 /** Longer than a tick, so that a takeover in a healthy fleet soon has a newer tick. */
 const MAX_HOLD_MS = 2_500;
 const MAX_OPEN_RUNS = 10;
+/** Newer ticks can displace a call that has waited this long, which then resolves although the job may be stuck. */
+const DISPLACED_AFTER_MS = 7 * TICK_MS;
 const BEHAVIOURS = ['quick', 'quick', 'quick', 'late', 'late', 'late', 'throws late', 'stops', 'hangs'] as const;
 
 interface Run {
@@ -69,7 +71,10 @@ export class LateJob {
       if (!(error instanceof RunError) && !(isLockError(error) && error.code === 'LOCK_LOST')) throw error;
     }
 
-    this.#answeredAt.set(process, Math.max(rungAt, this.#answeredAt.get(process) ?? 0));
+    if (this.fleet.now - rungAt < DISPLACED_AFTER_MS) {
+      this.#answeredAt.set(process, Math.max(rungAt, this.#answeredAt.get(process) ?? 0));
+    }
+
     for (const tick of finished)
       this.checker.expect(tick <= (this.#record.settled ?? 0), 'a run that finished did not count as done');
   }

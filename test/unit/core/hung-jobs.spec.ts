@@ -4,13 +4,14 @@ import {
   type JobOptions,
   lockChannels,
   type Locker,
+  type RunEvent,
   type TickEvent,
 } from '../../../lib/core/index.js';
 import type { JobWork } from '../../../lib/core/recipes/once/pending-ticks.js';
 import { parseJobRecord } from '../../../lib/core/recipes/once/job-record.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
 import { delayRequest, fails, type FaultyBackend, never } from '../../support/core/faulty-backend.js';
-import { Fixture, gate } from '../../support/core/fixture.js';
+import { Fixture, gate, watch } from '../../support/core/fixture.js';
 import { subscribeTo } from '../../support/subscribe-to.js';
 
 const SECOND = 1_000;
@@ -149,6 +150,44 @@ describe('a run that hangs', () => {
   });
 });
 
+describe('the ticks behind a run that hangs', () => {
+  it.each(['this process', 'another process'])('do not accumulate if it hangs in %s', async (place) => {
+    const [locker, other] = [startProcess(), startProcess()];
+    const hung = gate();
+    const work = inFirstRun(() => hung.opened);
+    await tick(1, [place === 'this process' ? locker : other], {}, work);
+
+    const job = locker.job('job', every(SECOND));
+    const calls = [];
+    for (let i = 0; i < 200; i++) {
+      await fixture.clock.advance(SECOND);
+      calls.push(watch(job.ring(() => started.push(toSecond(currentTick())))));
+    }
+    await fixture.settle();
+    expect(calls.filter(({ state }) => state === 'pending').length).toBeLessThanOrEqual(10);
+
+    hung.open();
+    await fixture.clock.advance(900);
+    expect([started, calls.every(({ state }) => state === 'done')]).toEqual([[1, 201], true]);
+  });
+
+  it('do not replace the tick of that run, whose caller gets its error', async () => {
+    const lockers = [startProcess()];
+    const [hung, error] = [gate(), new Error('late')];
+    const lease = await startProcess().acquire('job');
+    const work = inFirstRun(() => hung.opened.then(() => Promise.reject(error)));
+    await tick(3, lockers, {}, work);
+    await lease.release();
+    await tick(30, lockers, {}, work);
+    const [first] = started;
+    hung.open();
+    await fixture.clock.advance(900);
+
+    expect([started, errors]).toEqual([[first, 33], [error]]);
+    expect(first).toBeGreaterThan(1);
+  });
+});
+
 describe('a job that always hangs', () => {
   const warnings = captureWarnings();
 
@@ -172,7 +211,7 @@ describe('a job that always hangs', () => {
   ] as const)('is overdue on %i processes with %j, until a run ends', async (count, options) => {
     const lockers = startProcesses(count);
     await tick(8, lockers, options, never);
-    expect((await lockers[0]!.jobStatus('job')).overdueMs).toBe(6 * SECOND);
+    expect((await lockers[0]!.jobStatus('job')).overdueMs).toBe(7 * SECOND);
 
     await tick(2, lockers, options, () => undefined);
     expect((await lockers[0]!.jobStatus('job')).overdueMs).toBe(0);
@@ -310,25 +349,36 @@ describe('a run that finishes after `maxHold`', () => {
       expect(warnings).toEqual([]);
     });
 
-    it('is repeated twice at most, and its tick is not given up', async () => {
+    it('is repeated twice at most, and is done in the end', async () => {
       await repeatTick(5, () => sleep(10_000));
 
       expect(started).toEqual([60, 60, 60]);
-      expect([warnings, events.filter(([what]) => what === 'failed')]).toEqual([[], []]);
-      expect((await readRecord()).last?.outcome).toBe('done');
+      expect(warnings).toEqual([expect.stringContaining('was given up')]);
+      expect(await startProcess().jobStatus('job')).toMatchObject({
+        lastRun: { outcome: 'done' },
+        running: undefined,
+        overdueMs: 0,
+        failingMs: 0,
+      });
     });
 
-    it('logs the skipped tick once per process if no repeat has ended', async () => {
-      await repeatTick(4, never);
-      const line: unknown = expect.stringMatching(/"job".* three attempts .* only slow.* crashes its process/);
-      expect(findLogs('skips a tick')).toEqual([line]);
+    it.each([1, 2])('is overdue if it hangs on all %i processes', async (count) => {
+      await repeatTick(count, never);
 
-      const locker = startProcess();
-      for (let i = 0; i < 2; i++) {
-        ring(locker, MAX_HOLD, never, 60 * SECOND);
-        await fixture.clock.advance(SECOND);
-      }
-      expect(findLogs('skips a tick')).toEqual([line, line]);
+      expect(await startProcess().jobStatus('job')).toMatchObject({ lastRun: undefined, overdueMs: 20 * SECOND });
+    });
+
+    it.each([3, 5])('is given up once, and is overdue, if it hangs on three of %i processes', async (count) => {
+      const outcomes: string[] = [];
+      const stopListening = subscribeTo<RunEvent>(lockChannels.run, ({ outcome }) => void outcomes.push(outcome));
+      await repeatTick(count, never);
+      stopListening();
+
+      const status = await startProcess().jobStatus('job');
+      expect(status).toMatchObject({ lastRun: { outcome: 'givenUp' }, overdueMs: 20 * SECOND });
+      expect(status.failingMs).toBeGreaterThan(10 * SECOND);
+      expect([outcomes, events.filter(([what]) => what === 'failed')]).toEqual([['givenUp'], [['failed', 60, 1]]]);
+      expect(warnings).toEqual([expect.stringMatching(/"job" was given up .* `maxHold`/)]);
     });
 
     it('lets the next tick start with its first attempt if all repeats hang', async () => {
@@ -338,7 +388,14 @@ describe('a run that finishes after `maxHold`', () => {
       await fixture.settle();
 
       expect(started).toEqual([60, 60, 60, 120]);
-      expect([warnings, (await readRecord()).run?.attempt]).toEqual([[], 1]);
+      expect([warnings.length, (await readRecord()).run?.attempt]).toEqual([1, 1]);
+    });
+
+    it('is done if its repeat has failed before it returns', async () => {
+      await repeatTick(2, () => (started.length === 1 ? sleep(5_000) : throwAfter(100)));
+
+      expect(started).toEqual([60, 60]);
+      expect(await startProcess().jobStatus('job')).toMatchObject({ lastRun: { outcome: 'done' }, failingMs: 0 });
     });
 
     it('is no longer shown as running once its repeat has thrown late', async () => {

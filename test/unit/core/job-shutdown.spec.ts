@@ -54,7 +54,7 @@ describe.each([
     ['returns', returnOnSignal],
     ['throws', throwOnSignal],
     ['returns after a last step', (lease: Lease) => returnOnSignal(lease).then(() => sleep(300))],
-    ['throws after a last step', (lease: Lease) => throwOnSignal(lease).finally(() => sleep(300))],
+    ['throws after a last step', (lease: Lease) => returnOnSignal(lease).then(() => checkSignalAfter(300)(lease))],
   ])('a run that %s on its signal has the whole drain, and is then taken over at once', async (_end, work) => {
     await startRun(work);
     shutDown();

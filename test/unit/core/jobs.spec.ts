@@ -83,7 +83,7 @@ describe('scheduled jobs', () => {
 
   test("a process waits until the tick is due on the backend's clock, and skips it if its own clock is far ahead", async () => {
     const ahead = startProcess(3_000);
-    const farAhead = startProcess(9_000);
+    const farAhead = startProcess(6 * MINUTE);
     const startTimes: number[] = [];
     await fixture.clock.advance(MINUTE - 3_000);
     const early = watch(ahead.job('report', minutely).ring(() => void startTimes.push(fixture.clock.wall() - start)));
@@ -91,13 +91,57 @@ describe('scheduled jobs', () => {
     expect([early.state, startTimes]).toEqual(['pending', []]);
     await fixture.clock.advance(200);
     expect([early.state, startTimes]).toEqual(['done', [MINUTE]]);
-    await fixture.clock.advance(MINUTE - 9_000);
+    await fixture.clock.advance(MINUTE);
     await farAhead.job('report', minutely).ring(() => void startTimes.push(-1));
     expect(startTimes).toHaveLength(1);
-    expect(tickEvents).toEqual([['early', 2, 1]]);
+    expect(tickEvents).toEqual([['early', 8, 1]]);
     expect(warnings).toEqual([
-      expect.stringMatching(/"report" was triggered \d s early according to the backend's clock/),
+      expect.stringMatching(
+        /"report" was triggered 360 s early according to the backend's clock, so this process did not/,
+      ),
     ]);
+  });
+
+  test.each([8_000, 5 * MINUTE])('waits for a backend whose clock is %i ms behind, with one warning', async (ms) => {
+    const startTimes: number[] = [];
+    await fixture.clock.advance(60 * MINUTE - ms);
+    const job = startProcess(ms).job('report', every(60 * MINUTE));
+    const ring = watch(job.ring(() => startTimes.push(fixture.clock.wall() - start)));
+    await fixture.clock.advance(ms + 100);
+
+    expect([ring.state, startTimes, tickEvents]).toEqual(['done', [60 * MINUTE], [['early', 60, 1]]]);
+    expect(warnings).toEqual([
+      expect.stringContaining(`${ms / 1_000} s early according to the backend's clock, so it`),
+    ]);
+  });
+
+  test("runs every tick of a frequent job if the backend's clock is many periods behind", async () => {
+    const job = startProcess(MINUTE).job('report', every(1_000));
+    const ticks: number[] = [];
+    const work = async (): Promise<void> => {
+      ticks.push((Number(currentTick()) - start - MINUTE) / 1_000);
+      await new Promise<void>((resolve) => void fixture.clock.setTimer(resolve, 700));
+    };
+    for (let second = 0; second < 90; second++) {
+      void job.ring(work);
+      await fixture.clock.advance(1_000);
+    }
+
+    expect(ticks.slice(0, 30)).toEqual(Array.from({ length: 30 }, (_, i) => i));
+  });
+
+  test("stops waiting soon after the backend's clock has been corrected", async () => {
+    const locker = startProcess(4 * MINUTE);
+    const ring = watch(locker.job('report', minutely).ring(() => undefined));
+    await fixture.clock.advance(1_000);
+    expect(ring.state).toBe('pending');
+
+    (locker.backend as FaultyBackend).always.readMark = async (apply) => {
+      const mark: object = await apply();
+      return { ...mark, now: fixture.clock.wall() + 4 * MINUTE } as never;
+    };
+    await fixture.clock.advance(5_000);
+    expect(ring.state).toBe('done');
   });
 
   test('a process whose clock is more than one period behind misses no tick', async () => {

@@ -1,6 +1,9 @@
 import { isObject } from '../../util/is-object.js';
 import { LockBackendError } from '../../contract/errors.js';
 
+/** Limits takeovers, so that a job that crashes or blocks its process cannot do so with every process in turn. */
+export const MAX_ATTEMPTS = 3;
+
 /**
  * How a run ended: the callback returned (`done`) or threw (`failed`), or every attempt died or lost the lock
  * (`givenUp`).

@@ -4,6 +4,7 @@ import { findJoinableLease } from '../../lease/joinable-lease.js';
 import { detached } from '../../lease/lease-scope.js';
 import { LockShutdownError, LockUsageError } from '../../contract/errors.js';
 import { RetryLoop } from '../retry-loop.js';
+import { MAX_CLOCK_AHEAD_MS } from './backend-clock.js';
 import { forceRun, type RunNowOptions } from './forced-run.js';
 import { type JobDefinition, type JobRuntime, retryThrottled } from './job-runtime.js';
 import { JobFactsRepository } from './job-facts.repository.js';
@@ -13,7 +14,7 @@ import { getNextField, type Schedule } from './schedule.js';
 import { findMovedTick, findTickToCatchUp, RecordCorrector } from './schedule-change.js';
 import type { TickTrigger } from './pause-watch.js';
 import type { JobWork } from './pending-ticks.js';
-import { MAX_CLOCK_AHEAD_MS, TickRunner } from './tick-runner.js';
+import { TickRunner } from './tick-runner.js';
 import { TimerState } from './timer-state.js';
 
 /** Timers can fire slightly early. */
@@ -119,8 +120,8 @@ export class Job {
    * Call this when your timer fires. Runs `work` for the tick that is now due, unless another process runs it or has
    * already run it. If a run in this process has outlasted `maxHold`, the tick runs beside it, up to ten open runs.
    *
-   * @returns a promise that resolves when any process has settled the tick, when three runs of the tick have outlasted
-   * `maxHold` elsewhere, when the job is paused, or when this process shuts down
+   * @returns a promise that resolves when any process has settled the tick, when the job is paused, or when this
+   * process shuts down. If more than ten ticks wait in this process, the calls for older ones resolve without running
    * @throws the error from `work`, if it ran in this process; LockLostError if the lease was lost and another process
    * also ran the tick; LockUsageError if the caller already holds the job's lock
    */

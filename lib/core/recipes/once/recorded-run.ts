@@ -26,6 +26,8 @@ export interface RecordedRun {
   readonly interruptedRecord?: JobRecord;
   /** The start of a scheduled run with `maxHold`, whose end is merged into a record that other runs have changed. */
   readonly mergeableStart?: StartedRun;
+  /** Called if that run is the last attempt at its tick, and has outlasted `maxHold`. */
+  readonly onGivenUp?: () => void;
   readonly getSettledRecord: (ended: number, outcome: 'done' | 'failed') => SettledRecord;
   /** The time to live of the settled record. Default: unlimited. */
   readonly keepMs?: number | undefined;
@@ -74,7 +76,7 @@ export async function executeRun(
   let result: CallbackResult = {};
   let end: RunEnd = 'interrupted';
   const ownTexts = refundAtShutdown(records, lease, run);
-  const lateMarker = run.mergeableStart && new LateMarker(records, lease, run.mergeableStart);
+  const lateMarker = run.mergeableStart && new LateMarker(records, lease, run.mergeableStart, run.onGivenUp);
 
   try {
     const startedAt = clock.mono();

@@ -13,7 +13,7 @@
  * - A process keeps waiting until the tick is settled. If the running process dies or loses the lock, a waiter takes
  *   over. The callback can therefore run more than once for a tick, but a transaction that is fenced by the tick
  *   commits only once (see `tick-fence.ts`).
- * - After MAX_ATTEMPTS unfinished attempts, the tick is given up, or left to its last run if that is only late.
+ * - After MAX_ATTEMPTS unfinished attempts, the tick is given up. A late run can still make it done.
  *   `run-end.ts` decides which runs settle their tick, and which count as an attempt.
  * - A process has one run at a time, until that run outlasts `maxHold` (see `open-runs.ts`).
  * - Recording a run and releasing the lock need not be atomic. A crash between them only keeps the key locked for longer.
@@ -23,10 +23,10 @@ import { randomUUID } from 'node:crypto';
 import type { TickEvent } from '../../diagnostics/channel.js';
 import { detached } from '../../lease/lease-scope.js';
 import type { HeldLease } from '../../lease/held-lease.js';
-import { warn } from '../../warnings/warn.js';
+import { BackendClock, MAX_CLOCK_AHEAD_MS } from './backend-clock.js';
 import { runJobCallback } from './job-callback.js';
 import { getActivePause } from './job-facts.js';
-import { hasUnsettledRun, type JobRecord } from './job-record.js';
+import { hasUnsettledRun, type JobRecord, MAX_ATTEMPTS } from './job-record.js';
 import type { JobRecordSnapshot } from './job-record.repository.js';
 import { type JobRuntime, retryThrottled } from './job-runtime.js';
 import { keepOverdue, overtakesLateRun } from './late-runs.js';
@@ -34,33 +34,31 @@ import { OpenRuns } from './open-runs.js';
 import { PauseWatch } from './pause-watch.js';
 import { type JobWork, PendingTicks } from './pending-ticks.js';
 import { executeRun, type RecordedRun, releaseUnlessStarted, type RunResult } from './recorded-run.js';
-import { publishOutcome } from './run-events.js';
+import { publishOutcome, reportGivenUp } from './run-events.js';
 import { RunFactsWriter } from './run-facts.js';
 import { getNextField } from './schedule.js';
 import { getNextFieldOfRun } from './schedule-change.js';
 import { reportUnrunTicks } from './unrun-ticks.js';
 
-/** If the local clock is further ahead of the backend's clock than this, its ticks are dropped with a warning. */
-export const MAX_CLOCK_AHEAD_MS = 5_000;
-/** Limits takeovers, so that a job that crashes its process cannot crash every process in turn. */
-const MAX_ATTEMPTS = 3;
-
 export class TickRunner {
   readonly openRuns = new OpenRuns();
   readonly pauseWatch: PauseWatch;
   readonly #pendingTicks = new PendingTicks();
+  readonly #backendClock: BackendClock;
   #isProcessing = false;
 
   constructor(private readonly job: JobRuntime) {
+    this.#backendClock = new BackendClock(job);
     this.pauseWatch = new PauseWatch(job, (tick, work) => this.enqueue(tick, work));
   }
 
-  /** Resolves when any process has settled the tick, or when the job is stopped. */
+  /** Resolves when any process has settled the tick, when newer ticks have displaced it, or when the job is stopped. */
   enqueue(tick: number, work: JobWork): Promise<void> {
     if (this.job.stopSignal.aborted) return Promise.resolve();
     // The job must not inherit the locks of the code that triggered it.
     return detached(() => {
       const settled = this.#pendingTicks.add(tick, work);
+      this.#pendingTicks.dropSurplus(this.#backendClock.now);
       this.openRuns.onTick(tick);
       if (!this.#isProcessing) void this.#processPendingTicks();
       return settled;
@@ -87,20 +85,18 @@ export class TickRunner {
   async #advance(tick: number): Promise<void> {
     const snapshot = await retryThrottled(this.job, () => this.job.records.read());
     if (!snapshot) return;
+    this.#backendClock.onRead(snapshot.now);
+
     const aheadMs = tick - snapshot.now;
     const { settled = -Infinity } = snapshot.record;
 
     if (tick <= settled) {
       this.#skipTicks(settled);
     } else if (aheadMs > MAX_CLOCK_AHEAD_MS) {
-      this.#publishTick('early', tick);
-      this.#warn(
-        'job-early',
-        `was triggered ${String(Math.round(aheadMs / 1_000))} s early according to the backend's clock, so this process did not run it. Check this machine's clock.`,
-      );
+      this.#backendClock.reportEarly(tick, aheadMs);
       this.#pendingTicks.settle(tick);
     } else if (aheadMs > 0) {
-      await this.job.retryLoop.pause(aheadMs);
+      await this.#backendClock.waitFor(tick, aheadMs);
     } else {
       // The spans of the lock belong to the trace of the tick that is about to run.
       await this.#pendingTicks.newestDue(snapshot.now)?.runInContext(() => this.#runDueTick());
@@ -159,7 +155,7 @@ export class TickRunner {
     // After a loss, the record may show the run of the next holder. The tick stays pending.
     if (!lease.isSafe) return undefined;
 
-    const due = snapshot && this.#pendingTicks.newestDue(snapshot.now);
+    const due = snapshot && this.#pendingTicks.chooseForRun(snapshot.now);
     if (!due || due.tick <= (snapshot.record.settled ?? -Infinity)) return undefined;
     const { record, now: since } = snapshot;
     const { tick, work, runInContext } = due;
@@ -179,14 +175,7 @@ export class TickRunner {
       return undefined;
     }
 
-    const lateRun = overtakesLateRun(record, tick) ? record.run : undefined;
-    const earlierAttempts = lateRun ? 0 : (record.run?.attempt ?? 0);
-
-    if (record.run?.isLate && earlierAttempts >= MAX_ATTEMPTS) {
-      this.job.context.incidents.onLastAttemptLate(lease);
-      this.#skipTicks(tick);
-      return undefined;
-    }
+    const earlierAttempts = overtakesLateRun(record, tick) ? 0 : (record.run?.attempt ?? 0);
 
     if (record.run && earlierAttempts >= MAX_ATTEMPTS) {
       // Gives up only the tick of the unfinished run. A newer tick starts again with its first attempt.
@@ -209,7 +198,7 @@ export class TickRunner {
       text,
       // The run stays, so that another process takes it over.
       interruptedRecord: { ...started, run: { ...run, attempt: run.attempt - 1 } },
-      ...(hasMaxHold && { mergeableStart: run }),
+      ...(hasMaxHold && { mergeableStart: run, onGivenUp: () => reportGivenUp(this.job, tick) }),
       getSettledRecord: (ended, outcome) => ({ settled: tick, last: { tick, since, ended, outcome }, ...next }),
       throttle: this.job.throttles.ends,
       facts: new RunFactsWriter(this.job, record, since, known),
@@ -228,9 +217,7 @@ export class TickRunner {
       ...getNextField(this.job.definition.schedule, tick),
     };
     if ((await this.#replace(text, givenUpRecord)) === undefined) return;
-    const what = `was given up for this tick: in ${String(MAX_ATTEMPTS)} attempts, its process died or lost the lock. Check whether the job crashes the process, or blocks the event loop for longer than its \`lease\`.`;
-    publishOutcome(this.job, 'givenUp', tick, new Error(`The job ${what}`));
-    this.#warn('job-given-up', what);
+    reportGivenUp(this.job, tick);
     this.#pendingTicks.settle(tick);
   }
 
@@ -240,9 +227,5 @@ export class TickRunner {
 
   #publishTick(what: TickEvent['what'], tick: number): void {
     this.job.context.telemetry.tick(this.job.label, what, tick, 1, undefined);
-  }
-
-  #warn(id: 'job-early' | 'job-given-up', what: string): void {
-    warn(id, `The job ${JSON.stringify(this.job.key)} ${what}`);
   }
 }
