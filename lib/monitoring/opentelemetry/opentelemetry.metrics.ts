@@ -56,7 +56,8 @@ function observeGauge(
   let isStopped = false;
   let previous: GaugeValue[] = [];
   const callback: ObservableCallback = async (result) => {
-    if (isStopped) gauge.removeCallback(callback);
+    // The SDK is iterating over its callbacks, so an immediate removal would make it skip the next one.
+    if (isStopped) queueMicrotask(() => gauge.removeCallback(callback));
     const values = isStopped ? [] : await read();
     // A later observation of the same series replaces the zero.
     if (resets) for (const { labels } of previous) result.observe(0, { ...attributes, ...labels });

@@ -280,6 +280,23 @@ describe.each(EXPORTERS)('metrics with %s', (_name, createExporter) => {
     expect(warnings.seen).toEqual(['LockWarning']);
   });
 
+  test('reports no lease, waiter or leader in the first scrape after close()', async () => {
+    const instrumentation = exporter.attach(fixture.locker);
+    const lease = await fixture.locker.acquire('a');
+    const waiter = fixture.locker.using('a', () => 1);
+    void fixture.locker.lead('feed', ({ signal }) => once(signal, 'abort'));
+    await advance(1_000);
+    const read = async () => {
+      const scrape = await exporter.scrape();
+      return ['held', 'waiting', 'oldest_hold_seconds', 'leader'].filter((name) => scrape.values(name).some(Boolean));
+    };
+    expect(await read()).toHaveLength(4);
+
+    instrumentation.close();
+    expect(await read()).toEqual([]);
+    await Promise.all([lease.release(), waiter]);
+  });
+
   test('stops counting and reading the backend after close()', async () => {
     exporter.attach(fixture.locker).close();
     await fixture.locker.using('a', () => 1);
