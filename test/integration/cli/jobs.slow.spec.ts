@@ -57,15 +57,17 @@ describe('jobs', () => {
       expect(getCell('LAST SUCCESS')).toBe(`${lastSuccess?.toISOString().slice(0, 19)}Z`);
       expect(getCell('LAST ERROR')).toMatch(/^TypeError \(EMAILBOX\) at \S+Z$/);
       expect(getCell('NOTES')).toMatch(/^running since \S+Z, failing for /);
-      expect(JSON.parse(json).jobs).toMatchObject([
-        {
-          lastRun: { instance: 'web-1' },
-          running: { instance: 'web-2' },
-          lastSuccess: lastSuccess?.toISOString(),
-          lastError: { name: 'TypeError', code: 'EMAILBOX' },
-          paused: null,
-        },
-      ]);
+      expect(JSON.parse(json)).toMatchObject({
+        jobs: [
+          {
+            lastRun: { instance: 'web-1' },
+            running: { instance: 'web-2' },
+            lastSuccess: lastSuccess?.toISOString(),
+            lastError: { name: 'TypeError', code: 'EMAILBOX' },
+            paused: null,
+          },
+        ],
+      });
       expect(text + json).not.toContain('ann@example.com');
     });
   });
@@ -104,7 +106,7 @@ describe('jobs', () => {
     expect(stdout).toMatch(/Reason +\\u001b\[2J\\u000aforged <b>%s<\/b> Größe a long .* ends\r\n/s);
     expect(stdout).toContain('web\\u202e1');
     expect((stdout + paused.stdout).replaceAll(/\r?\n/g, '')).not.toMatch(/\p{C}/u);
-    expect(JSON.parse((await cli('jobs', '--json')).stdout).jobs[0].paused.reason).toBe(reason);
+    expect(JSON.parse((await cli('jobs', '--json')).stdout)).toMatchObject({ jobs: [{ paused: { reason } }] });
   });
 });
 
