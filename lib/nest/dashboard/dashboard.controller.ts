@@ -87,12 +87,13 @@ export function createDashboardController(route: LockDashboardRoute): Type {
       });
     }
 
+    /** Also pauses and resumes jobs, so that every rule of a guard or a proxy for revoking covers them too. */
     @Post('api/revoke')
     async revoke(@Req() { headers, body }: HttpRequest, @Res() response: unknown): Promise<void> {
       await this.sendJson(response, () => {
         assertSameOrigin(headers);
         assertJsonBody(headers);
-        return this.dashboard.revoke(body);
+        return this.dashboard.change(body);
       });
     }
 

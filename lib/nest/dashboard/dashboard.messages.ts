@@ -16,16 +16,48 @@ export interface VisibleChain {
   readonly isCycle: boolean;
 }
 
+/** An election whose leader was listed recently, and no longer is. */
+export interface FormerLeader {
+  readonly key: string;
+  /** The leader as it was last seen. */
+  readonly holder: HolderInfo;
+  /** Whether a process that no heartbeat names yet holds the key. `undefined` if the backend could not be asked. */
+  readonly isHeld: boolean | undefined;
+}
+
+/** What has become of a run that has started and has not recorded its end. */
+export interface RunHealth {
+  /**
+   * - `active`: it holds the job's lock
+   * - `silent`: it holds the lock, but its process has stopped sending heartbeats
+   * - `pastMaxHold`: `maxHold` has ended its lease, and it may still finish
+   * - `interrupted`: no process holds the lock
+   * - `unknown`: the backend could not be asked for the lock
+   */
+  readonly state: 'active' | 'silent' | 'pastMaxHold' | 'interrupted' | 'unknown';
+  readonly ageMs: number;
+}
+
+export interface VisibleJob extends JobInfo {
+  /** Set if `running` is. */
+  readonly health: RunHealth | undefined;
+}
+
 /** One reading of one backend. */
 export interface BackendState {
   /** The kind of backend, such as `redis`. */
   readonly kind: string;
   /** `undefined` if the dashboard shows all keys. */
   readonly namespace: string | undefined;
+  /** Why the backend does not answer a ping. */
+  readonly outage: string | undefined;
   readonly locks: readonly LockInfo[];
+  /** The number of held keys that `limit` leaves out. None of them has waiters, or belongs to a job or a leader. */
+  readonly unlistedKeys: number;
+  readonly formerLeaders: readonly FormerLeader[];
   readonly chains: readonly VisibleChain[];
   readonly gaps: readonly Gap[];
-  readonly jobs: readonly JobInfo[];
+  readonly jobs: readonly VisibleJob[];
   /** Why the jobs could not be read. */
   readonly jobsError: string | undefined;
 }
@@ -68,7 +100,16 @@ export interface RevokeRequest {
   readonly reason: string;
 }
 
-/** The response of `POST api/revoke`. */
+/** The body of `POST api/revoke` that pauses or resumes a job. */
+export interface JobCommandRequest extends Omit<RevokeRequest, 'id'> {
+  readonly command: 'pause' | 'resume';
+}
+
+export interface JobCommandResponse {
+  readonly outcome: 'paused' | 'alreadyPaused' | 'resumed' | 'notPaused';
+}
+
+/** The response of `POST api/revoke` for a lease or a claim. */
 export type RevokeResponse = Pick<RevokeResult, 'outcome' | 'freeInMs'>;
 
 /** The response of a request that the dashboard refused or could not complete. */

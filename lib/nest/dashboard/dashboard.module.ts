@@ -31,7 +31,7 @@ const ADD_PAGE_ROUTE = Symbol('nestjs-locked:dashboard-page-route');
  *
  * - Requests from other origins are refused, even with CORS. A proxy must forward the header `X-Search`, and over plain
  *   HTTP the original `Host`.
- * - Exclude `<path>/api/revoke` from any CSRF middleware. That route needs the JSON body parser.
+ * - Exclude `<path>/api/revoke` from any CSRF middleware. That route also pauses jobs, and needs the JSON body parser.
  * - The page's Content-Security-Policy replaces yours, and forbids framing and external resources.
  * - Global interceptors cannot change the responses, and global pipes do not apply.
  * - The page refreshes every 2 s, and each process reads the backend about once a second at most. The JSON routes can

@@ -22,7 +22,7 @@ export interface LockDashboardRoute {
 
 /** What the dashboard shows and allows. */
 export interface LockDashboardSettings {
-  /** Whether users can revoke the locks that the dashboard shows. Default: `false`. */
+  /** Whether users can revoke the locks, and pause and resume the jobs, that the dashboard shows. Default: `false`. */
   readonly allowRevoke?: boolean | undefined;
   /** Whether to show the keys of all namespaces instead of only the `namespace` of LockModule. Default: `false`. */
   readonly allNamespaces?: boolean | undefined;

@@ -10,11 +10,15 @@ import { BackendView } from './backend.view.js';
 import type {
   ClaimsResponse,
   DashboardState,
+  JobCommandRequest,
+  JobCommandResponse,
   RevokeClaimRequest,
   RevokeRequest,
   RevokeResponse,
 } from './dashboard.messages.js';
 import type { ParsedSettings } from './dashboard.options.js';
+
+type ChangeRequest = RevokeRequest | RevokeClaimRequest | JobCommandRequest;
 
 /** Answers the requests of the page. It has no `#private` fields, because tracing packages wrap providers in a Proxy. */
 export class DashboardService implements OnModuleInit {
@@ -39,42 +43,54 @@ export class DashboardService implements OnModuleInit {
     return { claims: await this.getView(query.get('backend') ?? DEFAULT_BACKEND).findClaims(query.get('key') ?? '') };
   }
 
-  async revoke(body: unknown): Promise<RevokeResponse> {
+  async change(body: unknown): Promise<RevokeResponse | JobCommandResponse> {
     if (!this.settings.allowRevoke) {
-      throw new ForbiddenException('This dashboard is read-only. Set `allowRevoke` to enable revoking.');
+      throw new ForbiddenException('This dashboard is read-only. Set `allowRevoke` to enable revoking and pausing.');
     }
 
-    if (!isRevokeRequest(body)) {
+    if (!isChangeRequest(body)) {
       throw new BadRequestException(
-        'The body must be JSON with the texts `backend`, `key`, `reason`, and `id` or `claimToken`. Check that the application parses JSON bodies on this route.',
+        'The body must be JSON with the texts `backend`, `key`, `reason`, and `id`, `claimToken` or `command`. Check that the application parses JSON bodies on this route.',
       );
     }
-
-    const view = this.getView(body.backend);
-    const log = (subject: string, outcome: string): void =>
-      this.logger.warn(
-        `A dashboard user asked to revoke ${subject} ${quote(body.key)} in the backend ${quote(body.backend)}, with the reason ${quote(body.reason)}. Outcome: ${outcome}.`,
-      );
 
     try {
-      if ('claimToken' in body) {
-        const owner = await view.revokeClaim(body);
-        const outcome = owner === undefined ? 'notHeld' : 'revoked';
-        log(`the claim ${body.claimToken}${owner === undefined ? '' : ` of ${quote(owner)}`} on`, outcome);
-        return { outcome, freeInMs: undefined };
-      }
-
-      const { outcome, freeInMs } = await view.revoke(body);
-      log(`the grant ${body.id} of the lock`, outcome);
-      return { outcome, freeInMs };
+      if ('command' in body) return await this.commandJob(body);
+      return await ('claimToken' in body ? this.revokeClaim(body) : this.revokeLease(body));
     } catch (error) {
-      // The invalid key, ID, token or reason came from the request.
-      if (error instanceof LockOptionsError || error instanceof LockKeyError) {
+      // The invalid key, ID, token or reason, or the unknown job, came from the request.
+      if (error instanceof LockOptionsError || error instanceof LockKeyError || error instanceof LockUsageError) {
         throw new BadRequestException(error.message, { cause: error });
       }
 
       throw error;
     }
+  }
+
+  private async revokeLease(request: RevokeRequest): Promise<RevokeResponse> {
+    const { outcome, freeInMs } = await this.getView(request.backend).revoke(request);
+    this.audit(request, `revoke the grant ${request.id} of the lock`, outcome);
+    return { outcome, freeInMs };
+  }
+
+  private async revokeClaim(request: RevokeClaimRequest): Promise<RevokeResponse> {
+    const owner = await this.getView(request.backend).revokeClaim(request);
+    const outcome = owner === undefined ? 'notHeld' : 'revoked';
+    const ofOwner = owner === undefined ? '' : ` of ${quote(owner)}`;
+    this.audit(request, `revoke the claim ${request.claimToken}${ofOwner} on`, outcome);
+    return { outcome, freeInMs: undefined };
+  }
+
+  private async commandJob(request: JobCommandRequest): Promise<JobCommandResponse> {
+    const outcome = await this.getView(request.backend).commandJob(request);
+    this.audit(request, `${request.command} the job`, outcome);
+    return { outcome };
+  }
+
+  private audit({ key, backend, reason }: ChangeRequest, action: string, outcome: string): void {
+    this.logger.warn(
+      `A dashboard user asked to ${action} ${quote(key)} in the backend ${quote(backend)}, with the reason ${quote(reason)}. Outcome: ${outcome}.`,
+    );
   }
 
   private getView(backend: string): BackendView {
@@ -96,8 +112,8 @@ export class DashboardService implements OnModuleInit {
   }
 }
 
-function isRevokeRequest(body: unknown): body is RevokeRequest | RevokeClaimRequest {
-  if (!isObject(body)) return false;
-  const names = ['backend', 'key', 'reason', 'claimToken' in body ? 'claimToken' : 'id'];
-  return names.every((name) => typeof body[name] === 'string');
+function isChangeRequest(body: unknown): body is ChangeRequest {
+  if (!isObject(body) || !['backend', 'key', 'reason'].every((name) => typeof body[name] === 'string')) return false;
+  if ('command' in body) return body['command'] === 'pause' || body['command'] === 'resume';
+  return typeof body['claimToken' in body ? 'claimToken' : 'id'] === 'string';
 }

@@ -2,6 +2,8 @@ import type {
   ClaimsResponse,
   DashboardState,
   ErrorResponse,
+  JobCommandRequest,
+  JobCommandResponse,
   Json,
   RevokeClaimRequest,
   RevokeRequest,
@@ -13,6 +15,7 @@ export type Lock = State['locks'][number];
 export type Holder = Lock['holders'][number];
 export type Waiter = Lock['waiters'][number];
 export type Chain = State['chains'][number];
+export type FormerLeader = State['formerLeaders'][number];
 export type Job = State['jobs'][number];
 export type Claim = Json<ClaimsResponse>['claims'][number];
 
@@ -29,12 +32,20 @@ export async function fetchClaims(backend: string, key: string): Promise<readonl
 }
 
 export function sendRevoke(body: RevokeRequest | RevokeClaimRequest): Promise<RevokeResponse> {
-  const headers = { 'Content-Type': 'application/json' };
-  return request('revoke', { method: 'POST', headers, body: JSON.stringify(body) });
+  return post(body);
+}
+
+export function sendJobCommand(body: JobCommandRequest): Promise<JobCommandResponse> {
+  return post(body);
 }
 
 export function getMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
+}
+
+function post<T>(body: object): Promise<T> {
+  const headers = { 'Content-Type': 'application/json' };
+  return request('revoke', { method: 'POST', headers, body: JSON.stringify(body) });
 }
 
 /** @throws Error with a message for the user */

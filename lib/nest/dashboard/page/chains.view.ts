@@ -21,7 +21,7 @@ export function chainDiagram({ links, isCycle }: Chain, deadlockedKeys: Readonly
     : `The last key blocks ${formatCount(links.length - 1, 'other key')}.`;
   return h(
     'div',
-    { class: isCycle ? 'chain cycle' : 'chain', 'data-id': links.map(({ key }) => key).join('\n') },
+    { class: isCycle ? 'chain cycle' : 'chain', 'data-id': links.map(({ key }) => key).join('\n'), tabindex: '-1' },
     h('p', {}, isCycle ? badge('danger', 'Deadlock') : badge('warning', 'Chain'), h('span', {}, explanation)),
     h('ol', {}, ...items),
   );

@@ -28,5 +28,5 @@ function claimRow(claim: Claim, allowRevoke: boolean): HTMLElement {
 
 function revokeButton({ key, owner }: Claim): HTMLElement {
   const label = escapeInvisible(`Revoke the claim on ${key} from ${owner}`);
-  return h('button', { type: 'button', class: 'revoke', 'aria-label': label, 'data-claim': key }, 'Revoke');
+  return h('button', { type: 'button', class: 'action', 'aria-label': label, 'data-claim': key }, 'Revoke');
 }

@@ -1,9 +1,9 @@
 /* The tables of locks and of leaders. A key has one row for each holder. */
 
-import type { Holder, Lock } from './api.js';
+import type { FormerLeader, Holder, Lock } from './api.js';
 import { type Child, h } from './dom.js';
 import { escapeInvisible, formatCount, formatDuration, formatTime } from './format.js';
-import { badge, badges, caller, cell, keyText, note, table } from './parts.js';
+import { badge, badges, caller, cell, keyText, note, rowGroup, table } from './parts.js';
 
 const WORDING = {
   locks: { holder: 'Holder', age: 'Held for', waiters: 'Waiters' },
@@ -14,12 +14,17 @@ const WORDING = {
 const ROLES = { leader: undefined, job: 'Job', once: 'Run once', cache: 'Cache load' };
 
 /** The default of `warnAfter`. */
-const LONG_HOLD_MS = 60_000;
+export const LONG_HOLD_MS = 60_000;
 
 export interface TableOptions {
   readonly name: keyof typeof WORDING;
   readonly allowRevoke: boolean;
   readonly deadlockedKeys: ReadonlySet<string | undefined>;
+  readonly formerLeaders?: readonly FormerLeader[];
+}
+
+export function isLeader({ holders }: Lock): boolean {
+  return holders.some(({ role }) => role === 'leader');
 }
 
 export function isLongHold({ ageMs, role }: Holder): boolean {
@@ -36,11 +41,28 @@ export function lockTable(locks: readonly Lock[], options: TableOptions): HTMLEl
     ...(waiters ? [waiters] : []),
     ...(options.allowRevoke ? ['Action'] : []),
   ];
-  return table(
-    options.name,
-    headings,
-    locks.map((lock) => lockRows(lock, options)),
+  const former = (options.formerLeaders ?? []).map((leader) => formerLeaderRow(leader, options));
+  return table(options.name, headings, [...former, ...locks.map((lock) => lockRows(lock, options))]);
+}
+
+function formerLeaderRow({ key, holder, isHeld }: FormerLeader, { allowRevoke }: TableOptions): HTMLElement {
+  const { method, label, instance, lastHeartbeat } = holder;
+  const lastSeen = note('Last seen on ', h('bdi', {}, instance), ` at ${formatTime(lastHeartbeat)}`);
+  const row = h(
+    'tr',
+    { 'data-id': 'first' },
+    h('th', { scope: 'rowgroup' }, keyText(key), note(method ?? label)),
+    cell(WORDING.leaders.holder, formerLeaderBadge(isHeld), lastSeen),
+    cell(WORDING.leaders.age, note('–')),
+    cell('Token', note('–')),
+    allowRevoke && cell('Action'),
   );
+  return rowGroup(key, row);
+}
+
+function formerLeaderBadge(isHeld: boolean | undefined): HTMLElement {
+  if (isHeld === undefined) return badge('warning', 'Unknown');
+  return isHeld ? badge('neutral', 'Held, not reported yet') : badge('danger', 'No leader');
 }
 
 function lockRows(lock: Lock, { name, allowRevoke, deadlockedKeys }: TableOptions): HTMLElement {
@@ -63,7 +85,7 @@ function lockRows(lock: Lock, { name, allowRevoke, deadlockedKeys }: TableOption
       allowRevoke && cell('Action', holder && !holder.revocation && revokeButton(lock.key, holder)),
     ),
   );
-  return h('tbody', { 'data-id': lock.key }, ...rows);
+  return rowGroup(lock.key, ...rows);
 }
 
 function keyBadges({ holders, unknownHolders }: Lock, isDeadlocked: boolean): Child {
@@ -98,7 +120,7 @@ function missingHolder({ state, unknownHolders, expiresInMs }: Lock): Child[] {
   const expiry = expiresInMs === undefined ? '' : ` Expires in ${formatDuration(expiresInMs)} unless it is renewed.`;
   return [
     badge('warning', formatCount(unknownHolders, 'unknown holder')),
-    note(`The grant is new, or its process sends no heartbeats.${expiry}`),
+    note(`No heartbeat names the holder.${expiry}`),
   ];
 }
 
@@ -134,7 +156,7 @@ function revokeButton(key: string, { id, instance }: Holder): HTMLElement {
   const label = escapeInvisible(`Revoke ${key} from ${instance}`);
   return h(
     'button',
-    { type: 'button', class: 'revoke', 'aria-label': label, 'data-id': id, 'data-revoke': key },
+    { type: 'button', class: 'action', 'aria-label': label, 'data-id': id, 'data-revoke': key },
     'Revoke',
   );
 }

@@ -1,22 +1,39 @@
-import type { Lock, State } from './api.js';
+import type { Job, Lock, State } from './api.js';
+import { getProblem } from './job.state.js';
 import { isLongHold } from './locks.view.js';
 
 const compare = (a = '', b = ''): number => a.localeCompare(b, 'en', { numeric: true });
-const getRank = ({ waiting, holders }: Lock): number => (waiting > 0 ? 0 : holders.some(isLongHold) ? 1 : 2);
+
+export function findDeadlockedKeys({ chains }: State): Set<string | undefined> {
+  const cycles = chains.filter(({ isCycle }) => isCycle);
+  return new Set(cycles.flatMap(({ links }) => links.map(({ key }) => key)));
+}
+
+/** Waiters alone are normal on a busy system, so they rank below a holder that is stuck. */
+function rankLock({ key, waiting, holders }: Lock, deadlockedKeys: ReadonlySet<string | undefined>): number {
+  const isStuck = holders.some((holder) => isLongHold(holder) || holder.isSilent);
+  return [deadlockedKeys.has(key), isStuck && waiting > 0, isStuck, waiting > 0, true].indexOf(true);
+}
+
+function rankJob(job: Job): number {
+  return [getProblem(job) !== undefined, job.paused !== undefined, true].indexOf(true);
+}
 
 /**
- * Sorts by name, with waiters and then long holds first. The server sorts by times, which each heartbeat estimates anew,
- * so rows would swap places under the pointer.
+ * Puts problems first, and then sorts by name. The server sorts by times, which each heartbeat estimates anew, so rows
+ * would swap places under the pointer.
  */
 export function sortState(state: State): State {
+  const deadlockedKeys = findDeadlockedKeys(state);
   const locks = state.locks
     .map((lock) => ({ ...lock, holders: lock.holders.toSorted((a, b) => compare(a.id, b.id)) }))
-    .sort((a, b) => getRank(a) - getRank(b) || compare(a.key, b.key));
+    .sort((a, b) => rankLock(a, deadlockedKeys) - rankLock(b, deadlockedKeys) || compare(a.key, b.key));
+  const jobs = state.jobs.toSorted((a, b) => rankJob(a) - rankJob(b) || compare(a.key, b.key));
   const chains = state.chains
     .map(({ links, isCycle }) => {
       const start = isCycle ? links.indexOf(links.reduce((a, b) => (compare(a.key, b.key) > 0 ? b : a))) : 0;
       return { isCycle, links: [...links.slice(start), ...links.slice(0, start)] };
     })
     .sort((a, b) => Number(b.isCycle) - Number(a.isCycle) || compare(a.links[0]?.key, b.links[0]?.key));
-  return { ...state, locks, chains };
+  return { ...state, locks, chains, jobs };
 }

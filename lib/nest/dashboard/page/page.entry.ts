@@ -1,17 +1,19 @@
 /* The entry point of the page. The backend and the filter are in the URL's fragment, which no server logs. */
 
+import { ActionDialog } from './action.dialog.js';
 import { ClaimSearch } from './claim.search.js';
 import { getElement } from './dom.js';
+import { pauseAction, resumeAction } from './job.actions.js';
 import { Poller } from './poller.js';
-import { RevokeDialog } from './revoke.dialog.js';
-import { renderBackends, renderState } from './state.view.js';
+import { revokeClaimAction, revokeLeaseAction } from './revoke.actions.js';
+import { focusRow, renderBackends, renderState } from './state.view.js';
 import { renderStatus } from './status.view.js';
 import { setUpTheme } from './theme.js';
 
 const filter = getElement('filter', HTMLInputElement);
 const claimSearch = new ClaimSearch(renderPage);
 const poller = new Poller(renderPage, () => void claimSearch.refresh());
-const dialog = new RevokeDialog(() => void poller.refresh());
+const dialog = new ActionDialog(() => void poller.refresh());
 /** Kept while another backend is loading or failing, so that the user can switch back. */
 let backends: readonly string[] = ['default'];
 
@@ -41,6 +43,12 @@ function writeFragment(): void {
   history.replaceState(null, '', `#${parameters.toString()}`);
 }
 
+function onFilterChange(): void {
+  claimSearch.select(poller.backend, filter.value);
+  renderPage();
+  writeFragment();
+}
+
 /** Listens on the container, because a refresh can replace its buttons. */
 function onButtonClick(containerId: string, handle: (data: DOMStringMap) => void): void {
   getElement(containerId, HTMLElement).addEventListener('click', ({ target }) => {
@@ -52,20 +60,29 @@ onButtonClick('backends', ({ id = 'default' }) => {
   selectBackend(id);
   writeFragment();
 });
-onButtonClick('sections', ({ id, revoke: key, claim: claimKey }) => {
+onButtonClick('summary', ({ section = '', key = '' }) => {
+  // The tiles ignore the filter, which could hide their rows.
+  filter.value = '';
+  onFilterChange();
+  focusRow(section, key);
+});
+onButtonClick('sections', ({ id, revoke: lockKey, claim: claimKey, job: jobKey }) => {
+  const state = poller.reading?.state;
+  if (!state) return;
+
   const claims = typeof claimSearch.result === 'string' ? [] : claimSearch.result;
-  const claim = claims.find((candidate) => candidate.key === claimKey);
-  if (claim) dialog.openClaim(poller.backend, claim);
-  const lock = poller.reading?.state.locks.find((candidate) => candidate.key === key);
+  const claim = claims.find(({ key }) => key === claimKey);
+  if (claim) dialog.open(revokeClaimAction(state, claim));
+
+  const lock = state.locks.find(({ key }) => key === lockKey);
   const holder = lock?.holders.find((candidate) => candidate.id === id);
-  if (lock && holder) dialog.open(poller.backend, lock.key, holder);
+  if (lock && holder) dialog.open(revokeLeaseAction(state, lock.key, holder));
+
+  const job = state.jobs.find(({ key }) => key === jobKey);
+  if (job) dialog.open(job.paused ? resumeAction(state, job) : pauseAction(state, job));
 });
-onButtonClick('pause', () => poller.togglePause());
-filter.addEventListener('input', () => {
-  claimSearch.select(poller.backend, filter.value);
-  renderPage();
-  writeFragment();
-});
+onButtonClick('freeze', () => poller.toggleFreeze());
+filter.addEventListener('input', onFilterChange);
 addEventListener('keydown', (event) => {
   if (event.key !== '/' || event.ctrlKey || event.metaKey || event.target instanceof HTMLInputElement) return;
   event.preventDefault();

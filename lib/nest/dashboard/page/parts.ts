@@ -41,6 +41,11 @@ export function cell(heading: string, ...children: Child[]): HTMLElement {
   return h('td', { 'data-id': heading, 'data-heading': heading }, h('div', {}, ...children));
 }
 
+/** The rows of one key. A tile can move the focus to them. */
+export function rowGroup(key: string, ...rows: HTMLElement[]): HTMLElement {
+  return h('tbody', { 'data-id': key, tabindex: '-1' }, ...rows);
+}
+
 export function table(name: string, headings: readonly string[], bodies: readonly HTMLElement[]): HTMLElement {
   const header = h('tr', {}, ...headings.map((heading) => h('th', { scope: 'col', 'data-heading': heading }, heading)));
   return h('table', { class: name, 'aria-labelledby': `${name}-title` }, h('thead', {}, header), ...bodies);

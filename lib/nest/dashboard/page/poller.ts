@@ -4,14 +4,14 @@ const INTERVAL_MS = 2_000;
 /** After this time without a response, the page stops claiming to be live. */
 const SLOW_AFTER_MS = 3_000;
 
-/** Reads the state of one backend repeatedly, while the tab is visible and the user has not paused it. */
+/** Reads the state of one backend repeatedly, while the tab is visible and the user has not frozen the page. */
 export class Poller {
   /** The last successful reading of `backend`. It is kept when a later request fails. */
   reading: { readonly state: State; readonly at: Date } | undefined;
   /** Why the last request failed. */
   error: string | undefined;
   isSlow = false;
-  isPaused = false;
+  isFrozen = false;
   backend = 'default';
   #timer: ReturnType<typeof setTimeout> | undefined;
   /** Identifies the latest request. The responses to earlier ones are ignored. */
@@ -33,9 +33,9 @@ export class Poller {
     this.onChange();
   }
 
-  togglePause(): void {
-    this.isPaused = !this.isPaused;
-    if (this.isPaused) this.#cancel();
+  toggleFreeze(): void {
+    this.isFrozen = !this.isFrozen;
+    if (this.isFrozen) this.#cancel();
     else this.#poll();
     this.onChange();
   }
@@ -58,7 +58,7 @@ export class Poller {
   }
 
   #poll(): void {
-    if (!this.isPaused && !document.hidden) void this.refresh();
+    if (!this.isFrozen && !document.hidden) void this.refresh();
   }
 
   #cancel(): void {

@@ -4,18 +4,29 @@ import type { ClaimSearch } from './claim.search.js';
 import { claimTable } from './claims.view.js';
 import { type Child, h, render } from './dom.js';
 import { applyFilter } from './filter.js';
+import { getProblem } from './job.state.js';
 import { jobTable } from './jobs.view.js';
-import { lockTable } from './locks.view.js';
-import { sortState } from './order.js';
+import { isLeader, lockTable } from './locks.view.js';
+import { findDeadlockedKeys, sortState } from './order.js';
 import { badge, emptyState, notice } from './parts.js';
-import { isLeader, summaryTiles } from './summary.view.js';
+import { isPartial } from './status.view.js';
+import { summaryTiles } from './summary.view.js';
 
 /** Shows one reading of a backend, or nothing while the first reading is pending. */
-export function renderState(state: State | undefined, filter: string, claims: ClaimSearch['result']): void {
+export function renderState(reading: State | undefined, filter: string, claims: ClaimSearch['result']): void {
+  const state = reading && sortState(reading);
   render('scope', ...(state ? scopeBadges(state) : []));
   render('gaps', state && gapNotice(state));
   render('summary', ...(state ? summaryTiles(state) : []));
-  render('sections', ...(state ? [claimSection(claims, state), ...sections(sortState(state), filter)] : []));
+  render('sections', ...(state ? [claimSection(claims, state), ...sections(state, filter)] : []));
+}
+
+/** Scrolls to the row of `key` in a section, or else to its first row, and gives that row the focus. */
+export function focusRow(sectionName: string, key: string): void {
+  const rows = [...document.querySelectorAll<HTMLElement>(`section[data-id="${sectionName}"] [tabindex]`)];
+  const row = rows.find(({ dataset }) => dataset['id'] === key) ?? rows[0];
+  row?.focus({ preventScroll: true });
+  row?.scrollIntoView({ block: 'center' });
 }
 
 export function renderBackends(backends: readonly string[], current: string): void {
@@ -33,7 +44,9 @@ function scopeBadges({ kind, namespace, allowRevoke }: State): Child[] {
   ];
 }
 
-function gapNotice({ gaps }: State): Child {
+function gapNotice({ gaps, outage }: State): Child {
+  // The header explains an outage, and the gaps would only repeat its error.
+  if (outage !== undefined) return undefined;
   const items = gaps.map(({ message }) => h('li', {}, message));
   return gaps.length > 0 && notice('warning', 'This view is incomplete', h('ul', {}, ...items));
 }
@@ -41,52 +54,85 @@ function gapNotice({ gaps }: State): Child {
 /** Appears only if the filter is the key of a claim, or the search has failed. */
 function claimSection(claims: ClaimSearch['result'], { allowRevoke }: State): Child {
   if (typeof claims === 'string') {
-    return section('claims', 'Claims', [0, 0], () => [emptyState('The search for a claim failed', claims)]);
+    return section('claims', 'Claims', [0, 0], emptyState('The search for a claim failed', claims));
   }
 
   const { length } = claims;
-  return length > 0 && section('claims', 'Claims', [length, length], () => [claimTable(claims, allowRevoke)]);
+  return length > 0 && section('claims', 'Claims', [length, length], claimTable(claims, allowRevoke));
 }
 
 function sections(state: State, filter: string): Child[] {
-  const { allowRevoke, jobsError } = state;
   const shown = applyFilter(state, filter);
-  const cycles = state.chains.filter(({ isCycle }) => isCycle);
-  const deadlockedKeys = new Set(cycles.flatMap(({ links }) => links.map(({ key }) => key)));
-  const heldKeys = new Set(state.locks.filter(({ holders }) => holders.length > 0).map(({ key }) => key));
-  const [leaders, locks] = [shown.locks.filter(isLeader), shown.locks.filter((lock) => !isLeader(lock))];
-  const leaderCount = state.locks.filter(isLeader).length;
+  const others = [
+    { element: jobSection(shown, state), hasProblem: state.jobs.some((job) => getProblem(job) !== undefined) },
+    { element: leaderSection(shown, state), hasProblem: state.formerLeaders.some(({ isHeld }) => isHeld === false) },
+  ];
+  // The locks can fill many screens, so no problem may be below them.
   return [
-    state.chains.length > 0 &&
-      section('chains', 'Blocking chains', [shown.chains.length, state.chains.length], () =>
-        shown.chains.map((chain) => chainDiagram(chain, deadlockedKeys)),
-      ),
-    section('locks', 'Locks', [locks.length, state.locks.length - leaderCount], () => [
-      locks.length > 0
-        ? lockTable(locks, { name: 'locks', allowRevoke, deadlockedKeys })
-        : emptyState('No locks to show', 'A lock appears here when it has been held or waited for about two seconds.'),
-    ]),
-    section('jobs', 'Jobs', [shown.jobs.length, state.jobs.length], () => {
-      if (jobsError !== undefined) return [emptyState('The jobs could not be read', jobsError)];
-      if (shown.jobs.length > 0) return [jobTable(shown.jobs, heldKeys)];
-      return [emptyState('No jobs to show', "Scheduled methods with @Locked and once: 'tick' appear here.")];
-    }),
-    section('leaders', 'Leaders', [leaders.length, leaderCount], () => [
-      leaders.length > 0
-        ? lockTable(leaders, { name: 'leaders', allowRevoke, deadlockedKeys })
-        : emptyState('No leaders to show', 'The process that runs a @Leader method appears here.'),
-    ]),
+    chainSection(shown, state),
+    ...others.filter(({ hasProblem }) => hasProblem).map(({ element }) => element),
+    lockSection(shown, state),
+    ...others.filter(({ hasProblem }) => !hasProblem).map(({ element }) => element),
   ];
 }
 
-function section(name: string, title: string, [shown, total]: [number, number], content: () => Child[]): HTMLElement {
-  const count = h('span', { class: 'count' }, shown === total ? String(total) : `${shown} of ${total}`);
+function chainSection({ chains }: State, all: State): Child {
+  if (all.chains.length === 0) return undefined;
+  const deadlockedKeys = findDeadlockedKeys(all);
+  const diagrams = chains.map((chain) => chainDiagram(chain, deadlockedKeys));
+  return section('chains', 'Blocking chains', [chains.length, all.chains.length], ...diagrams);
+}
+
+function lockSection(shown: State, all: State): HTMLElement {
+  const locks = shown.locks.filter((lock) => !isLeader(lock));
+  const total = all.locks.filter((lock) => !isLeader(lock)).length + all.unlistedKeys;
+  if (total === 0 && isPartial(all)) return unknownSection('locks', 'Locks', 'Other processes cannot be seen.');
+
+  const content =
+    total > 0
+      ? lockTable(locks, { name: 'locks', allowRevoke: all.allowRevoke, deadlockedKeys: findDeadlockedKeys(all) })
+      : emptyState('No locks to show', 'A lock appears here when it has been held or waited for about two seconds.');
+  return section('locks', isPartial(all) ? 'Locks of this process' : 'Locks', [locks.length, total], content);
+}
+
+function jobSection({ jobs }: State, all: State): HTMLElement {
+  if (all.jobsError !== undefined) return unknownSection('jobs', 'Jobs', all.jobsError);
+
+  const content =
+    all.jobs.length > 0
+      ? jobTable(jobs, all.allowRevoke)
+      : emptyState('No jobs to show', "Scheduled methods with @Locked and once: 'tick' appear here.");
+  return section('jobs', 'Jobs', [jobs.length, all.jobs.length], content);
+}
+
+function leaderSection({ locks, formerLeaders }: State, all: State): HTMLElement {
+  const leaders = locks.filter(isLeader);
+  const total = all.locks.filter(isLeader).length + all.formerLeaders.length;
+  if (total === 0 && isPartial(all)) return unknownSection('leaders', 'Leaders', 'Other processes cannot be seen.');
+
+  const options = { allowRevoke: all.allowRevoke, deadlockedKeys: findDeadlockedKeys(all), formerLeaders };
+  const content =
+    total > 0
+      ? lockTable(leaders, { name: 'leaders', ...options })
+      : emptyState('No leaders to show', 'The process that runs a @Leader method appears here.');
+  return section('leaders', 'Leaders', [leaders.length + formerLeaders.length, total], content);
+}
+
+function section(name: string, title: string, [shown, total]: [number, number], ...content: Child[]): HTMLElement {
+  const count = shown === total ? String(total) : `${shown} of ${total}`;
+  if (shown > 0 || total === 0) return card(name, title, count, ...content);
+  return card(name, title, count, emptyState('No matches', 'Nothing in this section matches the filter.'));
+}
+
+function unknownSection(name: string, title: string, reason: string): HTMLElement {
+  return card(name, title, '?', emptyState('Unknown', reason));
+}
+
+function card(name: string, title: string, count: string, ...content: Child[]): HTMLElement {
   return h(
     'section',
     { 'data-id': name, 'aria-labelledby': `${name}-title` },
-    h('h2', {}, h('span', { id: `${name}-title` }, title), count),
-    ...(shown === 0 && total > 0
-      ? [emptyState('No matches', 'Nothing in this section matches the filter.')]
-      : content()),
+    h('h2', {}, h('span', { id: `${name}-title` }, title), h('span', { class: 'count' }, count)),
+    ...content,
   );
 }

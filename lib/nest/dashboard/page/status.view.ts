@@ -1,23 +1,42 @@
-import { getElement, h, render } from './dom.js';
+import type { State } from './api.js';
+import { type Child, getElement, h, render } from './dom.js';
 import { formatTime } from './format.js';
 import { notice, type Tone } from './parts.js';
 import type { Poller } from './poller.js';
 
-/** Shows whether the page is up to date, and why not. */
+/** Whether the state has the locks of only one process, so that no total is known. */
+export function isPartial({ outage, gaps }: State): boolean {
+  return outage !== undefined || gaps.some(({ code }) => code === 'noHeartbeats');
+}
+
+/** Shows whether the page is up to date, and why not. This is in the header, which stays in view. */
 export function renderStatus(poller: Poller): void {
-  const { reading, error, isPaused } = poller;
+  const { reading, error, isFrozen, isSlow } = poller;
   const [tone, text] = getStatus(poller);
   const time = reading && formatTime(reading.at);
   render('status', h('span', { class: `pulse ${tone}` }, text), time && h('time', {}, time));
-  render('pause', isPaused ? 'Resume' : 'Pause');
-  const title = time ? `Refreshing failed. This is the state at ${time}.` : 'The state could not be loaded';
-  render('failure', error !== undefined && notice('danger', title, isPaused ? error : `${error} Retrying.`));
-  getElement('main', HTMLElement).classList.toggle('stale', error !== undefined);
+  render('freeze', isFrozen ? 'Unfreeze' : 'Freeze');
+  render('failure', failureNotice(poller));
+  getElement('main', HTMLElement).classList.toggle('stale', error !== undefined || isSlow);
 }
 
-function getStatus({ reading, error, isPaused, isSlow }: Poller): [Tone, string] {
-  if (isPaused) return ['neutral', 'Paused'];
+function getStatus({ reading, error, isFrozen, isSlow }: Poller): [Tone, string] {
+  if (isFrozen) return ['neutral', 'Frozen'];
   if (error !== undefined) return ['danger', 'Not updating'];
+  if (reading?.state.outage !== undefined) return ['danger', 'Outage'];
   if (isSlow) return ['warning', 'Waiting'];
-  return reading ? ['good', 'Live'] : ['neutral', 'Loading'];
+  if (!reading) return ['neutral', 'Loading'];
+  return isPartial(reading.state) ? ['warning', 'Partial'] : ['good', 'Live'];
+}
+
+function failureNotice({ reading, error, isFrozen }: Poller): Child {
+  if (error !== undefined) {
+    const title = reading
+      ? `Refreshing failed. This is the state at ${formatTime(reading.at)}.`
+      : 'The state could not be loaded';
+    return notice('danger', title, isFrozen ? error : `${error} Retrying.`);
+  }
+
+  const outage = reading?.state.outage;
+  return outage !== undefined && notice('danger', 'The backend is unavailable. This view is incomplete.', outage);
 }

@@ -1,40 +1,92 @@
+/* The figures at the top. They ignore the filter. Leaders do not count, because they hold and wait by design. */
+
 import type { Lock, State } from './api.js';
 import { h } from './dom.js';
 import { formatCount, formatDuration } from './format.js';
-import { getProblem } from './jobs.view.js';
-import { isLongHold } from './locks.view.js';
+import { getProblem } from './job.state.js';
+import { isLeader, isLongHold } from './locks.view.js';
 import { note, type Tone } from './parts.js';
+import { isPartial } from './status.view.js';
 
-export function isLeader({ holders }: Lock): boolean {
-  return holders.some(({ role }) => role === 'leader');
+interface Figure {
+  /** `undefined` if it is unknown. */
+  readonly count: number | undefined;
+  readonly isLowerBound?: boolean;
+  readonly tone: Tone;
+  readonly detail: string | false;
+  /** The row that the tile leads to. Without a key, it is the first row of the section. */
+  readonly target: { readonly section: string; readonly key?: string | undefined } | false;
 }
 
-/** The figures at the top. They ignore the filter. Leaders do not count, because they hold and wait by design. */
-export function summaryTiles({ locks: all, chains, jobs, jobsError }: State): HTMLElement[] {
-  const locks = all.filter((lock) => !isLeader(lock));
-  const held = locks.filter(({ state }) => state === 'held' || state === 'heldByUnknown').length;
-  const oldestMs = Math.max(0, ...locks.map(({ holders }) => holders[0]?.ageMs ?? 0));
-  const waiting = locks.reduce((sum, lock) => sum + lock.waiting, 0);
-  const longestMs = Math.max(0, ...locks.map(({ longestWaitMs }) => longestWaitMs));
-  const deadlocks = chains.filter(({ isCycle }) => isCycle).length;
-  const longHolds = locks.filter(({ holders }) => holders.some(isLongHold)).length;
-  const long = longHolds > 0 ? `${formatCount(longHolds, 'long hold')}, ` : '';
-  const problems = jobs.flatMap((job) => getProblem(job) ?? []);
-  const kinds = [...Map.groupBy(problems, String)].map(([kind, { length }]) => `${length} ${kind}`).join(', ');
-  const jobsDetail = jobsError === undefined ? kinds || `of ${formatCount(jobs.length, 'job')}` : 'unknown';
+const UNKNOWN: Figure = { count: undefined, tone: 'neutral', detail: 'unknown', target: false };
+
+/** @param state sorted, with problems first */
+export function summaryTiles(state: State): HTMLElement[] {
+  const locks = state.locks.filter((lock) => !isLeader(lock));
+  const isLowerBound = state.gaps.some(({ code }) => code === 'omitted' || code === 'unreadable');
+  const qualify = (figure: Figure): Figure => (isPartial(state) ? UNKNOWN : { ...figure, isLowerBound });
   return [
-    tile('Held locks', held, long ? 'warning' : 'info', oldestMs > 0 && `${long}oldest ${formatDuration(oldestMs)}`),
-    tile('Waiters', waiting, 'warning', waiting > 0 && `longest ${formatDuration(longestMs)}`),
-    tile('Deadlocks', deadlocks, 'danger', chains.length > 0 && `of ${formatCount(chains.length, 'blocking chain')}`),
-    tile('Job problems', jobsError === undefined ? problems.length : undefined, 'danger', jobsDetail),
+    tile('Held locks', qualify(countHeld(locks, state.unlistedKeys))),
+    tile('Waiters', qualify(countWaiters(locks))),
+    tile('Deadlocks', qualify(countDeadlocks(state))),
+    tile('Job problems', state.jobsError === undefined ? countJobProblems(state) : UNKNOWN),
   ];
 }
 
-function tile(title: string, count: number | undefined, tone: Tone, detail: string | false): HTMLElement {
+function countHeld(locks: readonly Lock[], unlistedKeys: number): Figure {
+  const held = locks.filter(({ state }) => state === 'held' || state === 'heldByUnknown');
+  const oldestMs = Math.max(0, ...held.flatMap(({ holders }) => holders.map(({ ageMs }) => ageMs)));
+  const longHolds = held.filter(({ holders }) => holders.some(isLongHold));
+  const long = longHolds.length > 0 ? `${formatCount(longHolds.length, 'long hold')}, ` : '';
+  return {
+    count: held.length + unlistedKeys,
+    tone: long ? 'warning' : 'info',
+    detail: oldestMs > 0 && `${long}oldest ${formatDuration(oldestMs)}`,
+    target: held.length > 0 && { section: 'locks', key: longHolds[0]?.key },
+  };
+}
+
+function countWaiters(locks: readonly Lock[]): Figure {
+  const count = locks.reduce((sum, { waiting }) => sum + waiting, 0);
+  const longestMs = Math.max(0, ...locks.map(({ longestWaitMs }) => longestWaitMs));
+  const longest = locks.find(({ waiting, longestWaitMs }) => waiting > 0 && longestWaitMs === longestMs);
+  return {
+    count,
+    tone: 'warning',
+    detail: count > 0 && `longest ${formatDuration(longestMs)}`,
+    target: longest !== undefined && { section: 'locks', key: longest.key },
+  };
+}
+
+function countDeadlocks({ chains }: State): Figure {
+  return {
+    count: chains.filter(({ isCycle }) => isCycle).length,
+    tone: 'danger',
+    detail: chains.length > 0 && `of ${formatCount(chains.length, 'blocking chain')}`,
+    target: chains.length > 0 && { section: 'chains' },
+  };
+}
+
+function countJobProblems({ jobs }: State): Figure {
+  const problems = jobs.flatMap((job) => getProblem(job)?.label.toLowerCase() ?? []);
+  const labels = [...problems, ...jobs.filter(({ paused }) => paused).map(() => 'paused')];
+  const kinds = [...Map.groupBy(labels, String)].map(([label, { length }]) => `${length} ${label}`);
+  return {
+    count: problems.length,
+    tone: 'danger',
+    detail: kinds.length === 1 || kinds.length === 2 ? kinds.join(', ') : `of ${formatCount(jobs.length, 'job')}`,
+    target: jobs.length > 0 && { section: 'jobs' },
+  };
+}
+
+function tile(title: string, { count, isLowerBound, tone, detail, target }: Figure): HTMLElement {
+  const figure = count === undefined ? '?' : `${count.toLocaleString('en-GB')}${isLowerBound ? '+' : ''}`;
+  const link =
+    target && h('button', { type: 'button', 'data-section': target.section, 'data-key': target.key ?? '' }, title);
   return h(
     'div',
     { class: `tile ${count ? tone : 'neutral'}` },
-    h('dt', {}, title),
-    h('dd', {}, h('strong', {}, count?.toLocaleString('en-GB') ?? '–'), detail && note(detail)),
+    h('dt', {}, link || title),
+    h('dd', {}, h('strong', {}, figure), detail && note(detail)),
   );
 }

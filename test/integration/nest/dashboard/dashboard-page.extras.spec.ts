@@ -1,22 +1,26 @@
-// Tests the page in Chromium, or in the program that LOCKED_CHROMIUM names. If LOCKED_SCREENSHOTS names a folder, the
-// layout tests save their screenshots there. Its dashboard.png belongs in docs/images, and needs the font Inter.
-
-import { join } from 'node:path';
 import { VersioningType } from '@nestjs/common';
-import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core';
 import { detached, Locker, memory } from 'nestjs-locked';
-import type { DashboardState } from '../../../../lib/nest/dashboard/dashboard.messages.js';
 import { allowWarnings } from '../../../support/allow-warnings.js';
-import { launchChromium } from '../../../support/launch-chromium.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
-import { closeDashboards, PLATFORMS, startDashboard } from './dashboard.fixture.js';
+import { PLATFORMS, startDashboard } from './dashboard.fixture.js';
+import {
+  expectNoOverflow,
+  getBrowser,
+  getFocusedName,
+  getKeys,
+  getSection,
+  newPage,
+  openWithState,
+  saveScreenshot,
+  useBrowser,
+} from './page.fixture.js';
 import {
   createHolder,
   createLock,
   EMPTY_STATE,
   FAILING_STATE,
   INCIDENT_STATE,
-  NOW,
+  JOBS_STATE,
   SCRIPT_KEY,
   UNUSUAL_STATE,
 } from './sample-state.js';
@@ -24,51 +28,7 @@ import {
 // Some keys contain HTML.
 allowWarnings(/`<script>` is literal text/);
 
-let browser: Browser;
-/** Uncaught errors and violations of the Content-Security-Policy. */
-let pageErrors: string[];
-
-beforeAll(async () => void (browser = await launchChromium()), 300_000);
-afterAll(() => browser.close());
-beforeEach(() => void (pageErrors = []));
-afterEach(async () => {
-  await Promise.all(browser.contexts().map((context) => context.close()));
-  await closeDashboards();
-  expect(pageErrors).toEqual([]);
-});
-
-async function newPage(options: BrowserContextOptions = {}): Promise<Page> {
-  const page = await browser.newPage({ viewport: { width: 1280, height: 800 }, timezoneId: 'UTC', ...options });
-  page.setDefaultTimeout(15_000);
-  page.on('pageerror', ({ message }) => pageErrors.push(message));
-  page.on('console', (message) => /Content.Security|Trusted/.test(message.text()) && pageErrors.push(message.text()));
-  return page;
-}
-
-/** Opens the real page with an invented state. Its clock is stopped, so it refreshes only when the test says so. */
-async function openWithState(state: DashboardState, options?: BrowserContextOptions) {
-  const [{ url }, page] = await Promise.all([startDashboard(), newPage(options)]);
-  const server = { response: { json: state } as object, requests: 0 };
-  await page.route('**/api/state?*', (route) => {
-    server.requests++;
-    return route.fulfill(server.response);
-  });
-  await page.clock.install({ time: NOW - 3_600_000 });
-  await page.clock.pauseAt(NOW);
-  await page.goto(`${url}/locks`);
-  await page.getByText('Live').waitFor();
-  const refreshWith = async (response: object): Promise<void> => {
-    server.response = response;
-    await page.clock.runFor(2_000);
-  };
-  return { page, server, refreshWith };
-}
-
-const getSection = (page: Page, name: string): Locator => page.getByRole('region', { name, exact: true });
-const getKeys = (page: Page, section = 'Locks'): Promise<string[]> =>
-  getSection(page, section).locator('th .key').allTextContents();
-const getFocusedName = (page: Page): Promise<unknown> =>
-  page.evaluate('document.activeElement.ariaLabel ?? document.activeElement.id');
+useBrowser();
 
 describe('with a real backend, the page', () => {
   it.each(PLATFORMS)('loads on %s under a prefix and a version, and requests nothing else', async (platform) => {
@@ -103,6 +63,8 @@ describe('with a real backend, the page', () => {
     await page.getByText(SCRIPT_KEY).waitFor();
 
     await page.keyboard.press('/');
+    // The tile of the held locks comes first.
+    await page.keyboard.press('Tab');
     await page.keyboard.press('Tab');
     expect(await getFocusedName(page)).toBe(`Revoke ${SCRIPT_KEY} from <u>web</u>`);
     await page.keyboard.press('Enter');
@@ -204,7 +166,7 @@ describe('with a real backend, the page', () => {
           response.send(`<iframe src="${url}/locks"></iframe>`),
         ),
     });
-    const page = await browser.newPage();
+    const page = await getBrowser().newPage();
     await page.goto(`${otherApp.url}/other`);
 
     const init = { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) };
@@ -233,8 +195,8 @@ describe('with an invented state, the page', () => {
     await page.getByText('shop:new').waitFor();
     expect(await getKeys(page)).toEqual([
       'shop:account:a',
-      'shop:partner:north',
       'shop:zone',
+      'shop:partner:north',
       'shop:new',
       'shop:order:1042',
     ]);
@@ -262,8 +224,8 @@ describe('with an invented state, the page', () => {
     const marked = page.locator('tbody', { hasText: 'Long hold' }).locator('th .key');
     expect(await marked.allTextContents()).toEqual(['shop:account:x', 'shop:account:y']);
     expect(await page.locator('.tile.warning').textContent()).toContain('2 long holds');
-    expect(await page.locator('.tile.danger').textContent()).toContain('1 failed');
-    expect(await getSection(page, 'Jobs').textContent()).toMatch(/Failing.*in the log/);
+    expect(await page.locator('.tile.danger').textContent()).toContain('1 failing');
+    expect(await getSection(page, 'Jobs').textContent()).toMatch(/Failing.*Last error: TimeoutError/);
   });
 
   it('names the other keys of the call before a revocation', async () => {
@@ -305,13 +267,13 @@ describe('with an invented state, the page', () => {
     expect(await page.locator('#status').textContent()).toContain('Waiting');
   });
 
-  it('sends no requests while it is paused', async () => {
+  it('sends no requests while it is frozen', async () => {
     const { page, server } = await openWithState(EMPTY_STATE);
-    await page.getByRole('button', { name: 'Pause' }).click();
+    await page.getByRole('button', { name: 'Freeze' }).click();
     await page.clock.runFor(10_000);
     server.response = { json: INCIDENT_STATE };
 
-    await page.getByRole('button', { name: 'Resume' }).click();
+    await page.getByRole('button', { name: 'Unfreeze' }).click();
 
     await page.getByText('shop:account:a').waitFor();
     expect(server.requests).toBe(2);
@@ -340,7 +302,7 @@ describe('with an invented state, the page', () => {
 
     for (const expected of [
       ...['2 heartbeats are invalid', 'Last seen 40 s ago', '1 unknown holder', 'shop:file:\\u202efdp.exe'],
-      ...['Reason: The import hangs', 'Root blocker', 'A key in another namespace', 'Running', 'Unreadable'],
+      ...['Reason: The import hangs', 'Root blocker', 'A key in another namespace', 'Running', 'Invalid'],
     ])
       expect(text).toContain(expected);
     await refreshWith({ json: INCIDENT_STATE });
@@ -400,6 +362,9 @@ describe('the layout', () => {
     ['narrow', INCIDENT_STATE, narrow],
     ['failing', FAILING_STATE, {}],
     ['failing-narrow', FAILING_STATE, narrow],
+    ['jobs', JOBS_STATE, {}],
+    ['jobs-dark', JOBS_STATE, { viewport: { width: 1024, height: 800 }, colorScheme: 'dark' }],
+    ['jobs-narrow', JOBS_STATE, narrow],
     ['empty', EMPTY_STATE, {}],
     ['unusual', UNUSUAL_STATE, { viewport: { width: 1024, height: 800 } }],
     ['unusual-narrow', UNUSUAL_STATE, { ...narrow, colorScheme: 'dark' }],
@@ -435,16 +400,3 @@ describe('the layout', () => {
     await expectNoOverflow(page);
   });
 });
-
-async function expectNoOverflow(page: Page): Promise<void> {
-  const overflowing = await page.evaluate(`
-    [...document.querySelectorAll('html, section, dialog, td, th')]
-      .filter((element) => element.scrollWidth > element.clientWidth)
-      .map((element) => element.tagName + ' ' + element.textContent.slice(0, 40))`);
-  expect(overflowing).toEqual([]);
-}
-
-async function saveScreenshot(page: Page, name: string, fullPage = true): Promise<void> {
-  const folder = process.env['LOCKED_SCREENSHOTS'];
-  if (folder) await page.screenshot({ path: join(folder, `${name}.png`), fullPage });
-}

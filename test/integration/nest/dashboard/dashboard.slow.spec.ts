@@ -55,6 +55,8 @@ async function hold(locks: LockService, key: string, namespace = 'shop') {
 
 const postRevoke = (url: string, body: object) => request(url).post('/locks/api/revoke').send(body);
 
+const PAUSE = { backend: 'default', key: 'shop:report', command: 'pause', reason: 'The bank is down' };
+
 const searchClaims = (url: string, key: string) =>
   request(url).get('/locks/api/claims').set('X-Search', new URLSearchParams({ key }).toString());
 
@@ -105,6 +107,7 @@ describe.each(PLATFORMS)('the dashboard on %s', (platform) => {
     for (const path of ['/locks', '/locks/', '/locks/api/state', '/locks/api/claims'])
       await request(url).get(path).expect(403);
     await postRevoke(url, body).expect(403);
+    await postRevoke(url, PAUSE).expect(403);
 
     expect(lease.signal.aborted).toBe(false);
     await request(url).get('/locks/api/state').set('Authorization', 'secret').expect(200);
@@ -211,6 +214,9 @@ describe.each(PLATFORMS)('the dashboard on %s', (platform) => {
       { Origin: 'null' },
     ]) {
       await postRevoke(url, body)
+        .set(headers)
+        .expect(403, /other sites/);
+      await postRevoke(url, PAUSE)
         .set(headers)
         .expect(403, /other sites/);
       await request(url)
@@ -368,7 +374,7 @@ describe('the state of the dashboard', () => {
     await hold(locks, 'b');
 
     const gaps = [{ code: 'limit', message: expect.stringContaining("dashboard's `limit` of 1") }];
-    expect(await getState(url)).toMatchObject({ locks: [{}], gaps });
+    expect(await getState(url)).toMatchObject({ locks: [{}], unlistedKeys: 1, gaps });
   });
 
   it('still has the local locks when the backend fails, and says what is missing', async () => {

@@ -1,15 +1,16 @@
 /* Invented states for the layout tests and the screenshots. They contain every kind of row that the page can show. */
 
-import type { HolderInfo, JobInfo, LockInfo, WaiterInfo } from 'nestjs-locked';
-import type { DashboardState } from '../../../../lib/nest/dashboard/dashboard.messages.js';
+import type { HolderInfo, LockInfo, WaiterInfo } from 'nestjs-locked';
+import type { DashboardState, RunHealth, VisibleJob } from '../../../../lib/nest/dashboard/dashboard.messages.js';
 
 export const NOW = Date.parse('2026-03-10T14:32:10Z');
 
 const ago = (seconds: number): Date => new Date(NOW - seconds * 1_000);
 
+const createOrigin = (number: number) => ({ instance: `web-${number}`, host: `node-${number}`, pid: 1_187 * number });
+
 function createProcess(number: number) {
-  const [instance, host] = [`web-${number}`, `node-${number}`];
-  return { instance, host, pid: 1_187 * number, lastHeartbeat: ago(0), heartbeatAgeMs: 400, isSilent: false };
+  return { ...createOrigin(number), lastHeartbeat: ago(0), heartbeatAgeMs: 400, isSilent: false };
 }
 
 export function createHolder(process: number, method: string, age: number, rest: Partial<HolderInfo> = {}): HolderInfo {
@@ -22,7 +23,7 @@ export function createHolder(process: number, method: string, age: number, rest:
   };
 }
 
-function createWaiter(process: number, method: string, count: number, wait: number): WaiterInfo {
+export function createWaiter(process: number, method: string, count: number, wait: number): WaiterInfo {
   return { ...createProcess(process), mode: 'exclusive', count, method, label: undefined, longestWaitMs: wait * 1_000 };
 }
 
@@ -32,10 +33,40 @@ export function createLock(key: string, holders: HolderInfo[], waiters: WaiterIn
   return { key, state: 'held', holders, unknownHolders: 0, expiresInMs: 8_000, waiters, waiting, longestWaitMs };
 }
 
-function createJob(key: string, method: string, period: number, age: number, outcome: 'done' | 'failed'): JobInfo {
+export function createJob(
+  key: string,
+  method: string,
+  period: number,
+  age: number,
+  outcome: 'done' | 'failed',
+): VisibleJob {
+  const endedAt = ago(age - 12);
+  const hasFailed = outcome === 'failed';
   return {
-    ...{ key, method, error: undefined, running: undefined },
-    lastRun: { tick: ago(age), startedAt: ago(age), endedAt: ago(age - 12), outcome },
+    ...{
+      key,
+      method,
+      error: undefined,
+      running: undefined,
+      health: undefined,
+      paused: undefined,
+      intervalMs: undefined,
+    },
+    lastRun: { tick: ago(age), startedAt: ago(age), endedAt, outcome, ...createOrigin(2) },
+    lastSuccess: hasFailed ? ago(age + period - 12) : endedAt,
+    lastError: hasFailed ? { name: 'TimeoutError', code: 'ETIMEDOUT', at: endedAt } : undefined,
+    failingMs: hasFailed ? (age - 12) * 1_000 : 0,
+    nextDue: ago(age - period),
+    overdueMs: Math.max(0, age - period) * 1_000,
+  };
+}
+
+/** A job whose last run took 12 s, and whose current run is `age` seconds old. */
+export function createRunningJob(key: string, period: number, age: number, state: RunHealth['state']): VisibleJob {
+  return {
+    ...createJob(key, 'ExportJob.run', period, age + period, 'done'),
+    running: { tick: ago(age), startedAt: ago(age), ...createOrigin(1) },
+    health: { state, ageMs: age * 1_000 },
     nextDue: ago(age - period),
     overdueMs: Math.max(0, age - period) * 1_000,
   };
@@ -48,7 +79,16 @@ const invoice = createHolder(2, 'InvoicesService.settle', 6, { waitsFor: ['shop:
 
 export const EMPTY_STATE: DashboardState = {
   ...{ backend: 'default', backends: ['default'], kind: 'redis', namespace: 'shop', allowRevoke: false },
-  ...{ locks: [], chains: [], gaps: [], jobs: [], jobsError: undefined },
+  ...{
+    outage: undefined,
+    locks: [],
+    unlistedKeys: 0,
+    formerLeaders: [],
+    chains: [],
+    gaps: [],
+    jobs: [],
+    jobsError: undefined,
+  },
 };
 
 export const INCIDENT_STATE: DashboardState = {
@@ -100,6 +140,32 @@ export const FAILING_STATE: DashboardState = {
   ],
 };
 
+/** One job in each state. */
+export const JOBS_STATE: DashboardState = {
+  ...EMPTY_STATE,
+  allowRevoke: true,
+  jobs: [
+    createJob('shop:cron', 'ReportJob.run', 3_600, 1_930, 'done'),
+    { ...createJob('shop:interval', 'PollJob.run', 60, 110, 'done'), intervalMs: 60_000 },
+    createRunningJob('shop:running', 600, 1, 'active'),
+    createRunningJob('shop:hung', 86_400, 4_000, 'active'),
+    createRunningJob('shop:late', 600, 40, 'pastMaxHold'),
+    createRunningJob('shop:silent', 600, 8, 'silent'),
+    createRunningJob('shop:killed', 600, 30, 'interrupted'),
+    createJob('shop:failing', 'PricesJob.sync', 600, 130, 'failed'),
+    createJob('shop:overdue', 'MailJob.send', 600, 1_330, 'done'),
+    {
+      ...createJob('shop:paused', 'BillingJob.run', 600, 1_330, 'failed'),
+      paused: { since: ago(900), reason: 'The bank is down' },
+      overdueMs: 0,
+    },
+    {
+      ...createJob('shop:invalid', 'CleanupJob.run', 60, 0, 'done'),
+      ...{ lastRun: undefined, lastSuccess: undefined, nextDue: undefined, error: 'The job record is invalid.' },
+    },
+  ],
+};
+
 export const SCRIPT_KEY = 'shop:<script>document.title="injected"</script><img src=x onerror=alert(1)>';
 
 export const UNUSUAL_STATE: DashboardState = {
@@ -136,15 +202,10 @@ export const UNUSUAL_STATE: DashboardState = {
     },
   ],
   jobs: [
-    {
-      ...createJob('shop:export', 'ExportJob.run', 600, 610, 'done'),
-      nextDue: ago(-590),
-      overdueMs: 0,
-      running: { tick: ago(10), startedAt: ago(10) },
-    },
+    createRunningJob('shop:export', 600, 10, 'active'),
     {
       ...createJob('shop:cleanup', 'CleanupJob.run', 60, 0, 'done'),
-      ...{ lastRun: undefined, nextDue: undefined, error: 'The job record is invalid.' },
+      ...{ lastRun: undefined, lastSuccess: undefined, nextDue: undefined, error: 'The job record is invalid.' },
     },
   ],
 };

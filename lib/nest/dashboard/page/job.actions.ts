@@ -1,0 +1,48 @@
+import type { JobCommandResponse } from '../dashboard.messages.js';
+import type { Action } from './action.dialog.js';
+import { type Job, sendJobCommand, type State } from './api.js';
+import { h } from './dom.js';
+import { formatTime } from './format.js';
+import { keyText, notice } from './parts.js';
+
+export function pauseAction({ backend }: State, { key, method }: Job): Action {
+  return {
+    title: 'Pause this job',
+    verb: 'Pause',
+    details: { Key: keyText(key), Method: method },
+    explanation: 'No instance starts the job until it is resumed, even after a deployment. A current run finishes.',
+    placeholder: 'Shown with the paused job',
+    progress: 'Pausing…',
+    send: (reason) => sendJobCommand({ backend, key, command: 'pause', reason }).then(describeOutcome),
+  };
+}
+
+export function resumeAction({ backend }: State, { key, method, paused }: Job): Action {
+  return {
+    title: 'Resume this job',
+    verb: 'Resume',
+    details: {
+      Key: keyText(key),
+      Method: method,
+      'Paused at': paused && formatTime(paused.since),
+      Because: paused && h('bdi', {}, paused.reason),
+    },
+    explanation: 'If the job has missed ticks, the latest one runs once.',
+    placeholder: 'The application writes this to its log',
+    progress: 'Resuming…',
+    send: (reason) => sendJobCommand({ backend, key, command: 'resume', reason }).then(describeOutcome),
+  };
+}
+
+function describeOutcome({ outcome }: JobCommandResponse): HTMLElement {
+  switch (outcome) {
+    case 'paused':
+      return notice('good', 'Paused', 'The job stays paused until it is resumed.');
+    case 'alreadyPaused':
+      return notice('neutral', 'Already paused', 'Only the reason was replaced.');
+    case 'resumed':
+      return notice('good', 'Resumed', 'The job follows its schedule again.');
+    case 'notPaused':
+      return notice('neutral', 'Not paused', 'The job was already resumed. Nothing was changed.');
+  }
+}

@@ -1,0 +1,45 @@
+/* A job record shows an unfinished run whether or not its process is alive. The job's lock tells these cases apart. */
+
+import type { Locker } from '../../core/locker.js';
+import type { HolderInfo, JobInfo, LockInfo } from '../../core/operations/lock-info.js';
+import { parseJobRecord } from '../../core/recipes/once/job-record.js';
+import { systemClock } from '../../core/time/clock.js';
+import type { RunHealth } from './dashboard.messages.js';
+
+/** No heartbeat reports a younger run. Many jobs can start together, so such runs are not inspected one by one. */
+const YOUNG_RUN_MS = 2_000;
+
+/**
+ * Returns `undefined` if the job has no unfinished run.
+ *
+ * @param listed the job's lock, if `list()` has returned it
+ */
+export async function checkRun(
+  locker: Locker,
+  { key, running }: JobInfo,
+  listed: LockInfo | undefined,
+): Promise<RunHealth | undefined> {
+  if (!running) return undefined;
+  const [holder] = listed?.holders ?? [];
+  if (holder) return describeHolder(holder);
+
+  const startedAt = running.startedAt.getTime();
+  const localAgeMs = systemClock.wall() - startedAt;
+  if (Math.abs(localAgeMs) < YOUNG_RUN_MS) return { state: 'active', ageMs: Math.max(0, localAgeMs) };
+
+  const lock = await locker.inspect(key, { namespace: null });
+  if (lock.holders[0]) return describeHolder(lock.holders[0]);
+
+  // A run records its end before it releases the lock. So a run that is still in the record now has lost that lock.
+  const mark = await locker.marks?.read(key);
+  const { run } = parseJobRecord(key, mark?.text);
+  const ageMs = Math.max(0, (mark?.now ?? startedAt) - startedAt);
+  if (run?.since !== startedAt) return { state: 'active', ageMs };
+  if (run.isLate) return { state: 'pastMaxHold', ageMs };
+  if (lock.state === 'unknown') return { state: 'unknown', ageMs };
+  return { state: lock.state === 'free' ? 'interrupted' : 'active', ageMs };
+}
+
+function describeHolder({ isSilent, ageMs }: HolderInfo): RunHealth {
+  return { state: isSilent ? 'silent' : 'active', ageMs };
+}
