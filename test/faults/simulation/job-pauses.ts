@@ -1,8 +1,8 @@
 /* Operators who pause and resume a job from any process, and the checks of its facts. */
-import { isLockError } from '../../../lib/core/index.js';
+import { isLockError, type Lease, systemClock } from '../../../lib/core/index.js';
+import type { HeldLease } from '../../../lib/core/lease/held-lease.js';
 import { getJobFactsKey } from '../../../lib/core/operations/record-keys.js';
 import { getActivePause, type JobFacts, parseJobFacts } from '../../../lib/core/recipes/once/job-facts.js';
-import type { StartedRun } from '../../../lib/core/recipes/once/job-record.js';
 import type { Checker } from './checker.js';
 import type { Fleet, Process } from './fleet.js';
 import type { Workload } from './workload.js';
@@ -35,9 +35,10 @@ export class JobPauses {
     });
   }
 
-  /** A run reads the facts after the time that it stores as its start, so it must have seen an earlier pause. */
-  checkStart({ since }: StartedRun): void {
-    this.checker.expect(since <= this.#pausedAt, 'a run started during a pause');
+  /** A run reads the facts under its lock, so it must have seen a pause from before the grant. */
+  checkStart(process: Process, lease: Lease): void {
+    const heldMs = (systemClock.mono() - (lease as HeldLease).grantedAt) / process.clockRate;
+    this.checker.expect(this.fleet.now - heldMs <= this.#pausedAt, 'a run started during a pause');
   }
 
   async #attempt(process: Process, what: string, change: () => Promise<boolean>): Promise<void> {
@@ -55,7 +56,7 @@ export class JobPauses {
     const expectForward = (getTime: (facts: JobFacts) => number | undefined): void =>
       this.checker.expect((getTime(after) ?? 0) >= (getTime(before) ?? 0), 'the facts of the job went back');
     this.#facts = after;
-    this.#pausedAt = getActivePause(after) ? Math.min(this.#pausedAt, this.fleet.store.now) : Infinity;
+    this.#pausedAt = getActivePause(after) ? Math.min(this.#pausedAt, this.fleet.now) : Infinity;
 
     expectForward(({ lastSuccess }) => lastSuccess);
     expectForward(({ lastError }) => lastError?.at);

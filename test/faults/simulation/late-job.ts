@@ -80,6 +80,7 @@ export class LateJob {
   }
 
   async #run(process: Process, lease: Lease): Promise<number> {
+    this.pauses.checkStart(process, lease);
     const tick = Number(currentTick());
     const earlier = this.#runs.filter((run) => run.tick === tick);
     const isBesideItself = earlier.some(
@@ -146,7 +147,6 @@ export class LateJob {
     expect((after.settled ?? 0) >= (before.settled ?? 0), 'the job record went back');
     expect((after.last?.tick ?? 0) >= (before.last?.tick ?? 0), 'the job record went back');
     if (after.run && after.run.id !== before.run?.id) {
-      this.pauses.checkStart(after.run);
       expect(after.run.tick! > (before.settled ?? 0), 'a settled tick ran again');
       expect(after.run.since >= (before.run?.since ?? 0), 'the job record went back');
     }

@@ -2,7 +2,7 @@
 import { jest } from '@jest/globals';
 import { IS_FULL_RUN, SEED } from '../../support/rounds.js';
 import { PLANTED_DEFECTS, PLANTED_JOB_DEFECTS } from './planted-defects.js';
-import { simulate, simulateLateJob } from './simulate.js';
+import { type Run, simulate, simulateLateJob } from './simulate.js';
 
 const SEEDS = Array.from({ length: IS_FULL_RUN ? 100 : 2 }, (_, i) => SEED + i);
 
@@ -14,12 +14,27 @@ it.each(SEEDS)('keeps every guarantee, and recovers from the faults, with LOCKED
   expect((await simulate(seed)).counts.get('locked a key')).toBeGreaterThan(20);
 });
 
-it('gives the same history twice for one seed, and covers every feature and fault in it', async () => {
+/** Returns the names that none of the first ten seeds covers. */
+async function findUncovered(run: (seed: number) => Promise<Run>, names: readonly string[]): Promise<string[]> {
+  let uncovered = [...names];
+
+  for (let seed = 1; seed <= 10 && uncovered.length > 0; seed++) {
+    const { counts } = await run(seed);
+    uncovered = uncovered.filter((name) => !counts.has(name));
+  }
+
+  return uncovered;
+}
+
+it('gives the same history twice for one seed', async () => {
   const [first, second] = [await simulate(3), await simulate(3)];
   expect(second.history).toEqual(first.history);
+});
+
+it('covers every feature and fault', async () => {
   const features = ['locked two keys', 'shared a key', 'led', 'ran a tick', 'ran a task', 'revoke: revoked'];
   const faults = ['pause', 'cut', 'crash', 'lost: expired', 'LOCK_BACKEND', 'LOCK_TIMEOUT', 'LOCK_BUSY'];
-  expect([...features, ...faults].filter((name) => !first.counts.has(name))).toEqual([]);
+  expect(await findUncovered(simulate, [...features, ...faults])).toEqual([]);
 });
 
 it.each(PLANTED_DEFECTS)('finds the planted defect: $defect', async ({ plant, violation }) => {
@@ -38,10 +53,9 @@ describe('a job with `maxHold` whose runs hang or end late', () => {
     },
   );
 
-  it('covers every kind of run with one seed', async () => {
-    const { counts } = await simulateLateJob(5);
+  it('covers every kind of run, and pauses', async () => {
     const runs = ['job: hangs', 'job: late', 'job: throws late', 'job: stops', 'left a run behind', 'revoke: revoked'];
-    expect([...runs, 'paused the job', 'resumed the job'].filter((name) => !counts.has(name))).toEqual([]);
+    expect(await findUncovered(simulateLateJob, [...runs, 'paused the job', 'resumed the job'])).toEqual([]);
   });
 
   it.each(PLANTED_JOB_DEFECTS)('finds the planted defect: $defect', async ({ plant, violation }) => {

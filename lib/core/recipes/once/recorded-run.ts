@@ -111,6 +111,9 @@ export async function executeRun(
     else if (end === 'interrupted' || run.kind === 'forced') await lease.releaseUnused();
     // An unfinished scheduled run has lost its lease, so it has nothing to release.
     else if (end !== 'unfinished' || run.kind === 'once') await lease[Symbol.asyncDispose]();
+
+    // The caller may read the job's status next.
+    await run.facts?.untilWritten();
   }
 }
 
@@ -131,13 +134,13 @@ async function recordEnd(execution: Execution, result: RunResult, endedAt: numbe
     await lateMarker?.cancel();
     if (!(await recordUnfinished(records, lease, run, endedAt))) return result;
 
-    await run.facts?.writeEnd(run.getSettledRecord(endedAt, 'failed').last, failure);
+    run.facts?.writeEnd(run.getSettledRecord(endedAt, 'failed').last, failure);
     return { ...result, end: 'failed' };
   }
 
   const settled = run.getSettledRecord(endedAt, end);
   const isRecorded = await recordOutcome(execution, settled);
-  await run.facts?.writeEnd(settled.last, failure);
+  run.facts?.writeEnd(settled.last, failure);
   if (isRecorded) return result;
   return { ...result, failure: failure ?? { error: createLostError(lease, { completed: true, result: value }) } };
 }

@@ -12,8 +12,8 @@ const MAX_HOST_LENGTH = 100;
 const IDENTIFIER = /^[\w$.:-]{1,60}$/;
 
 /**
- * Writes the facts of one scheduled or forced run. Nothing but the job's status depends on them, so the run does not wait
- * for its start to be written, and a failed write is only reported.
+ * Writes the facts of one scheduled or forced run. Nothing but the job's status depends on them, so neither the callback nor
+ * the release waits for them, and a failed write is only reported.
  */
 export class RunFactsWriter {
   readonly #origin: RunOrigin;
@@ -37,10 +37,13 @@ export class RunFactsWriter {
     this.#write((facts) => addStart(facts, previous, this.#origin));
   }
 
-  /** Never rejects. */
-  async writeEnd(run: EndedRun, failure: { readonly error: unknown } | undefined): Promise<void> {
+  writeEnd(run: EndedRun, failure: { readonly error: unknown } | undefined): void {
     const error = failure && describeKind(failure.error);
     this.#write((facts) => addEnd(facts, run, this.#origin, error));
+  }
+
+  /** Never rejects. */
+  async untilWritten(): Promise<void> {
     await this.#writing;
   }
 

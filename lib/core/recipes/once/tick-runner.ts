@@ -151,17 +151,16 @@ export class TickRunner {
    * during the wait. Returns `undefined` if there is nothing to run under this lease.
    */
   async #recordStart(lease: HeldLease): Promise<(RecordedRun & { tick: number }) | undefined> {
-    const snapshot = await retryThrottled(this.job, () => this.job.records.read(), { holdsLock: true });
+    const { records, facts } = this.job;
+    const read = await retryThrottled(this.job, () => Promise.all([records.read(), facts.read()]), { holdsLock: true });
     // After a loss, the record may show the run of the next holder. The tick stays pending.
-    if (!lease.isSafe) return undefined;
+    if (!read || !lease.isSafe) return undefined;
 
-    const due = snapshot && this.#pendingTicks.chooseForRun(snapshot.now);
+    const [snapshot, known] = read;
+    const due = this.#pendingTicks.chooseForRun(snapshot.now);
     if (!due || due.tick <= (snapshot.record.settled ?? -Infinity)) return undefined;
     const { record, now: since } = snapshot;
     const { tick, work, runInContext } = due;
-    const known = await retryThrottled(this.job, () => this.job.facts.read(), { holdsLock: true });
-    if (!known || !lease.isSafe) return undefined;
-
     const pause = getActivePause(known.facts);
 
     if (pause) {
