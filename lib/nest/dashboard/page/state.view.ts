@@ -65,7 +65,7 @@ function sections(state: State, filter: string): Child[] {
   const shown = applyFilter(state, filter);
   const others = [
     { element: jobSection(shown, state), hasProblem: state.jobs.some((job) => getProblem(job) !== undefined) },
-    { element: leaderSection(shown, state), hasProblem: state.formerLeaders.some(({ isHeld }) => isHeld === false) },
+    { element: leaderSection(shown, state), hasProblem: hasLeaderProblem(state) },
   ];
   // The locks can fill many screens, so no problem may be below them.
   return [
@@ -74,6 +74,11 @@ function sections(state: State, filter: string): Child[] {
     lockSection(shown, state),
     ...others.filter(({ hasProblem }) => !hasProblem).map(({ element }) => element),
   ];
+}
+
+function hasLeaderProblem({ locks, formerLeaders }: State): boolean {
+  const isSilent = locks.filter(isLeader).some(({ holders }) => holders.some((holder) => holder.isSilent));
+  return isSilent || formerLeaders.some(({ isHeld }) => isHeld === false);
 }
 
 function chainSection({ chains }: State, all: State): Child {

@@ -2,7 +2,7 @@
 
 import type { Page } from 'playwright-core';
 import type { JobOptions } from 'nestjs-locked/core';
-import { postgres } from 'nestjs-locked/postgres';
+import { lockTableDdl, markTableDdl, postgres } from 'nestjs-locked/postgres';
 import { redis } from 'nestjs-locked/redis';
 import { CommandChild } from '../../../support/processes/command-child.js';
 import { type RedisServer, startRedis } from '../../../support/servers/redis-server.js';
@@ -31,9 +31,16 @@ const EXPIRY_TIMEOUT_MS = 60_000;
 
 useBrowser();
 
+async function startPostgresWithTables(): Promise<SqlServer> {
+  const server = await startPostgres();
+  await server.createTable(lockTableDdl('postgres'), 'nestjs_locked');
+  await server.createTable(markTableDdl('postgres'), 'nestjs_locked_marks');
+  return server;
+}
+
 describe.each([
   ['redis', startRedis, (url: string) => redis({ url })],
-  ['postgres', startPostgres, (url: string) => postgres({ url, createTable: true })],
+  ['postgres', startPostgresWithTables, (url: string) => postgres({ url })],
 ])('on %s, the dashboard', (name, startServer, createBackend) => {
   let server: RedisServer | SqlServer;
   let workers: CommandChild<Commands>[] = [];

@@ -125,6 +125,15 @@ describe('problems come first', () => {
     expect(await getTitles(page)).toEqual(['Jobs', 'Leaders', 'Locks']);
     expect(await getSection(page, 'Leaders').textContent()).toContain('Last seen on web-3 at 14:32:10');
   });
+
+  it('among the sections, also while a dead leader still holds its key', async () => {
+    const leader = createLock('shop:outbox', [
+      createHolder(3, 'OutboxRelay.run', 90, { role: 'leader', isSilent: true }),
+    ]);
+    const { page } = await openWithState({ ...EMPTY_STATE, locks: [leader] });
+
+    expect(await getTitles(page)).toEqual(['Leaders', 'Locks', 'Jobs']);
+  });
 });
 
 it.each([
