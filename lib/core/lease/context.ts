@@ -45,6 +45,8 @@ export interface IncidentListener<Lease = object> {
   onTicksSkipped(lease: Lease, cause: SkipCause): void;
   /** This process has left the first tick of a job because of `pauseJob()`. */
   onJobPaused(storeKey: string, reason: string): void;
+  /** No process has run this tick of a cron job, and none will. */
+  onTickMissed(storeKey: string, tick: number): void;
 }
 
 /** The services and counters shared by all local queues and leases of one Locker. */

@@ -33,6 +33,7 @@ type Kind =
   | 'long holds'
   | 'runs left behind'
   | 'skipped ticks'
+  | 'missed ticks'
   | 'paused jobs'
   | 'reporting failures';
 
@@ -128,6 +129,14 @@ export class IncidentLog {
     this.#skipReportedAt.set(lease, now);
     if (!this.#limiter.admit('skipped ticks', lease.storeKey)) return;
     this.#warn(`${this.#describeRun(lease)} This process skips the job's ticks. ${SKIP_ADVICE[cause]}`);
+  }
+
+  logMissedTick(storeKey: string, tick: number): void {
+    if (!this.#limiter.admit('missed ticks', storeKey)) return;
+
+    this.#warn(
+      `The job ${quote(storeKey)} has missed its tick of ${new Date(tick).toISOString()}, because no instance ran it in time. To run the job now, call runJob(). A starting instance runs the latest tick if it is no older than \`catchUp\`.`,
+    );
   }
 
   logPausedJob(storeKey: string, reason: string): void {

@@ -60,6 +60,10 @@ export class IncidentReporter implements IncidentListener<HeldLease> {
     this.log?.logSkippedTicks(lease, cause);
   }
 
+  onTickMissed(storeKey: string, tick: number): void {
+    this.log?.logMissedTick(storeKey, tick);
+  }
+
   onJobPaused(storeKey: string, reason: string): void {
     this.log?.logPausedJob(storeKey, reason);
   }

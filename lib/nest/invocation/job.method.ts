@@ -64,7 +64,8 @@ export function getMethodJob(locker: Locker, key: string, rule: JobRule, timer: 
   const options = rule.getOptions(locker);
   const entry = getJobTable(locker).get(getFullKey(locker, key, options));
   const cronJob = entry?.kind === 'method' ? entry.cronJobs.get(timer.options) : undefined;
-  return locker.job(key, cronJob ? getCronJobSchedule(cronJob) : getDeclaredSchedule(timer), options);
+  const timeZone = timer.kind === 'cron' ? timer.options.timeZone : undefined;
+  return locker.job(key, cronJob ? getCronJobSchedule(cronJob, timeZone) : getDeclaredSchedule(timer), options);
 }
 
 export function missingScheduleError(name: string): LockUsageError {

@@ -13,7 +13,8 @@ export type KeyResolver = (self: unknown, args: readonly unknown[]) => string | 
 export interface JobRule {
   /** The options that are the same on every Locker. */
   readonly options: Pick<JobOptions, 'namespace'>;
-  readonly catchUpMs: number;
+  /** `undefined` if the option is not set. The default depends on the schedule. */
+  readonly catchUpMs: number | undefined;
   /** Returns all options, including the times of the preset. */
   getOptions(locker: Locker): JobOptions;
   /** @throws LockKeyError if a key function does not return one valid key */
@@ -52,5 +53,6 @@ export function parseJobOptions(
     return merged;
   };
 
-  return { getKey, getOptions, options, catchUpMs: catchUp === undefined ? 0 : parseDuration('catchUp', catchUp) };
+  const catchUpMs = catchUp === undefined ? undefined : parseDuration('catchUp', catchUp);
+  return { getKey, getOptions, options, catchUpMs };
 }

@@ -15,7 +15,8 @@
 import type { Schedule } from '../../core/recipes/once/schedule.js';
 import { listsTimesOfDay, parseCronExpression } from './cron.expression.js';
 import { type CronFields, DAY_MS, findMatch, HOUR_MS, MAX_SEARCH_MS, SECOND_MS } from './cron.fields.js';
-import { type CronZone, findOffsetChange, type OffsetAt, type OffsetChange, parseZone } from './time-zone.js';
+import { describeMachineZone } from './machine-zone.js';
+import { type CronZone, findOffsetChange, isMachineZone, type OffsetAt, type OffsetChange, parseZone } from './time-zone.js';
 
 /** Longer than any daylight saving shift. */
 const MAX_SHIFT_MS = 3 * HOUR_MS;
@@ -35,13 +36,19 @@ type SearchResult = { readonly tick: number | undefined } | { readonly noTickBef
 
 /** @throws LockOptionsError if the expression or the time zone is invalid */
 export function createCronSchedule(expression: string, zone: CronZone): Schedule {
-  return createFieldSchedule(expression, parseCronExpression(expression), parseZone(zone));
+  return createFieldSchedule(expression, parseCronExpression(expression), parseZone(zone), isMachineZone(zone));
 }
 
 /** Creates the schedule of an expression that is already parsed. */
-export function createFieldSchedule(expression: string, fields: CronFields, offsetAt: OffsetAt): Schedule {
-  const cron: Cron = { fields, offsetAt, hasFixedTimes: listsTimesOfDay(expression) };
-  return { nextDue: (after) => findNextTick(cron, after), lastDue: (at) => findLastTick(cron, at), offsetAt };
+export function createFieldSchedule(expression: string, fields: CronFields, zone: OffsetAt, followsMachine: boolean): Schedule {
+  const hasFixedTimes = listsTimesOfDay(expression);
+
+  const inZone = (offsetAt: OffsetAt): Schedule => {
+    const cron: Cron = { fields, offsetAt, hasFixedTimes };
+    return { nextDue: (after) => findNextTick(cron, after), lastDue: (at) => findLastTick(cron, at), offsetAt };
+  };
+
+  return { ...inZone(zone), machineZone: followsMachine ? describeMachineZone({ fields, inZone }, zone) : undefined };
 }
 
 function findNextTick(cron: Cron, after: number): number | undefined {

@@ -591,6 +591,7 @@ describe('scheduled jobs', () => {
       overdueMs: 0,
       lastSuccess: at(MINUTE + 350),
       failingMs: 0,
+      intervalMs: MINUTE,
     });
     await fixture.clock.advance(600 * MINUTE);
     expect((await startProcess().jobStatus('report')).overdueMs).toBe(599 * MINUTE + 350);

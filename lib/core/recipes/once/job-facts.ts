@@ -37,6 +37,12 @@ export interface JobFacts {
   readonly pause?: Pause | undefined;
   /** The machine's time zone, if the job's ticks depend on it. */
   readonly timeZone?: string | undefined;
+  /** The offsets of `timeZone` in January and July. */
+  readonly zoneOffsets?: readonly number[] | undefined;
+  /** The latest tick that a starting process has reported as missed. */
+  readonly missedUntil?: number | undefined;
+  /** The random ID of that report. */
+  readonly missedId?: string | undefined;
   /** The period of a job whose timer can fire up to one period after a tick. */
   readonly intervalMs?: number | undefined;
   /** The latest run that has started. */
@@ -124,7 +130,8 @@ export function parseJobFacts(text: string): JobFacts | undefined {
     isOptionalPart(facts['run'], isOrigin) &&
     isOptionalPart(facts['last'], isOrigin) &&
     isOptionalPart(facts['lastError'], ({ name, code = '', at }) => isText(name) && isText(code) && isTime(at)) &&
-    [facts['intervalMs'], facts['lastSuccess'], facts['failingSince']].every((time = 0) => isTime(time)) &&
+    [facts['intervalMs'], facts['missedUntil'], facts['lastSuccess'], facts['failingSince']].every((time = 0) => isTime(time)) &&
+    (facts['zoneOffsets'] === undefined || (Array.isArray(facts['zoneOffsets']) && facts['zoneOffsets'].every(isTime))) &&
     (facts['timeZone'] === undefined || isText(facts['timeZone']));
   return isValid ? facts : undefined;
 }

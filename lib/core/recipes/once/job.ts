@@ -5,13 +5,15 @@ import { detached } from '../../lease/lease-scope.js';
 import { LockShutdownError, LockUsageError } from '../../contract/errors.js';
 import { RetryLoop } from '../retry-loop.js';
 import { MAX_CLOCK_AHEAD_MS } from './backend-clock.js';
+import { getAge, getDefaultCatchUpMs, reportMissedTick, type StartSnapshot } from './catch-up.js';
 import { forceRun, type RunNowOptions } from './forced-run.js';
 import { type JobDefinition, type JobRuntime, retryThrottled } from './job-runtime.js';
 import { JobFactsRepository } from './job-facts.repository.js';
-import { type JobRecordSnapshot, JobRecordRepository } from './job-record.repository.js';
+import { JobRecordRepository } from './job-record.repository.js';
 import type { JobThrottles } from './job-throttle.js';
 import { getNextField, type Schedule } from './schedule.js';
 import { findMovedTick, findTickToCatchUp, RecordCorrector } from './schedule-change.js';
+import { storeScheduleFacts } from './schedule-facts.js';
 import type { TickTrigger } from './pause-watch.js';
 import type { JobWork } from './pending-ticks.js';
 import { TickRunner } from './tick-runner.js';
@@ -169,6 +171,15 @@ export class Job {
   }
 
   /**
+   * @internal Makes one attempt to compare this machine's time zone with the job's, so that a startup can be refused.
+   * @throws LockUsageError if the zones give different ticks
+   */
+  async checkTimeZone(): Promise<void> {
+    if (!this.schedule.machineZone) return;
+    await this.#runtime.throttles.starts.run(() => storeScheduleFacts(this.#runtime), { signal: this.signal });
+  }
+
+  /**
    * Call this at startup. Runs `work` for the most recent tick if that tick is not settled and is at most `withinMs`
    * old. An unfinished run of that tick is taken over regardless of its age. The very first call creates the job
    * record, and ticks before that time never run. Also does the work of {@link syncSchedule}.
@@ -179,22 +190,26 @@ export class Job {
     await this.catchUpThrough(withinMs, (runTick) => runTick(work));
   }
 
-  /** @internal Like {@link catchUp}, but calls `trigger` for each tick to run, which supplies the work and its context. */
-  async catchUpThrough(withinMs: number, trigger: TickTrigger): Promise<void> {
+  /**
+   * @internal Like {@link catchUp}, but calls `trigger` for each tick to run, which supplies the work and its context.
+   * The default of `withinMs` depends on the schedule.
+   */
+  async catchUpThrough(withinMs: number | undefined, trigger: TickTrigger): Promise<void> {
     this.#runner.pauseWatch.trigger = trigger;
     const calledAt = this.context.clock.wall();
     const snapshot = await this.#readOrCreateRecord(calledAt);
     if (!snapshot) return;
-    const { record, now, throttledMs } = snapshot;
+    const { record, now } = snapshot;
     const ticks = this.#getTicksLostToSkew(now);
     const movedTick = findMovedTick(snapshot, this.schedule, calledAt);
     const tick = findTickToCatchUp(snapshot, this.schedule, movedTick);
     const isUnsettled = tick !== undefined && tick > (record.settled ?? -Infinity);
-    // The wait behind other jobs must not make a tick too old.
-    if (isUnsettled && (now - throttledMs - tick <= withinMs || record.run?.tick === tick)) ticks.push(tick);
+    const maxAgeMs = withinMs ?? getDefaultCatchUpMs(this.schedule);
+    if (isUnsettled && (getAge(snapshot, tick) <= maxAgeMs || record.run?.tick === tick)) ticks.push(tick);
 
     try {
       if (this.signal.aborted || this.#runtime.timer.isStopped()) return;
+      if (isUnsettled && !ticks.includes(tick)) await reportMissedTick(this.#runtime, snapshot, tick);
       await Promise.all(ticks.map((each) => trigger((work) => this.#runner.enqueue(each, work))));
     } finally {
       await this.#corrector.correct(snapshot, movedTick);
@@ -258,21 +273,23 @@ export class Job {
     this.onRemoved(this);
   }
 
-  /** Returns `undefined` if the job is stopped. `throttledMs` is how long the first attempt has waited for other jobs. */
-  #readOrCreateRecord(calledAt: number): Promise<(JobRecordSnapshot & { readonly throttledMs: number }) | undefined> {
+  /** Returns `undefined` if the job is stopped. */
+  #readOrCreateRecord(calledAt: number): Promise<StartSnapshot | undefined> {
     const { records } = this.#runtime;
     const { clock } = this.context;
     const queuedAt = clock.mono();
     let throttledMs: number | undefined;
     return retryThrottled(this.#runtime, async () => {
       throttledMs ??= clock.mono() - queuedAt;
+      // This comes first, because a process in another time zone must not write its ticks to the record.
+      const { facts } = await storeScheduleFacts(this.#runtime);
       const snapshot = await records.read();
-      if (snapshot.text !== undefined) return { ...snapshot, throttledMs };
+      if (snapshot.text !== undefined) return { ...snapshot, facts, throttledMs };
       // The backend may have taken a while to reply. A tick that has become due since the call must still run.
       const settled = Math.min(calledAt, snapshot.now);
       await records.replace(undefined, { settled, ...getNextField(this.schedule, settled) });
       // Another process may have created the record first, and may already have started a run.
-      return { ...(await records.read()), throttledMs };
+      return { ...(await records.read()), facts, throttledMs };
     });
   }
 }

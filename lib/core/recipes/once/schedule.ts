@@ -11,7 +11,24 @@ export interface Schedule {
   nextDue(after: number): number | undefined;
   /** Returns how far the schedule's time zone is ahead of UTC at the given time, in ms. Default: 0. */
   offsetAt?(at: number): number;
+  /** @internal The period of a schedule from {@link every}. */
+  readonly intervalMs?: number;
+  /** @internal Whether the timer of an interval fires at its ticks, and not up to one period later. */
+  readonly hasAlignedTimer?: boolean;
+  /** @internal Set if the ticks depend on this machine's time zone. */
+  readonly machineZone?: MachineZone | undefined;
 }
+
+/** The time zone of this machine, as it applies to one schedule. */
+export interface MachineZone {
+  readonly name: string;
+  /** How far the zone is ahead of UTC in January and July, in ms, for a process that does not know its name. */
+  readonly offsets: readonly number[];
+  hasSameTicksIn(name: string, offsets: readonly number[]): boolean;
+}
+
+/** The default `catchUp` of a cron job. It covers a restart during which no process had the job's timer. */
+export const DEFAULT_CATCH_UP_MS = 5 * 60_000;
 
 /**
  * Creates a schedule with a tick every `ms` milliseconds, aligned to the Unix epoch.
@@ -27,7 +44,7 @@ export function every(ms: number): Schedule {
   }
 
   const lastDue = (at: number): number => Math.floor(at / periodMs) * periodMs;
-  return { lastDue, nextDue: (after) => lastDue(after) + periodMs };
+  return { lastDue, nextDue: (after) => lastDue(after) + periodMs, intervalMs: periodMs };
 }
 
 /** Returns the `next` field of a job record: the first tick after the given time, if there is one. */

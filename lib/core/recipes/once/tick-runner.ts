@@ -38,6 +38,7 @@ import { publishOutcome, reportGivenUp } from './run-events.js';
 import { RunFactsWriter } from './run-facts.js';
 import { getNextField } from './schedule.js';
 import { getNextFieldOfRun } from './schedule-change.js';
+import { confirmScheduleFacts } from './schedule-facts.js';
 import { reportUnrunTicks } from './unrun-ticks.js';
 
 export class TickRunner {
@@ -151,8 +152,8 @@ export class TickRunner {
    * during the wait. Returns `undefined` if there is nothing to run under this lease.
    */
   async #recordStart(lease: HeldLease): Promise<(RecordedRun & { tick: number }) | undefined> {
-    const { records, facts } = this.job;
-    const read = await retryThrottled(this.job, () => Promise.all([records.read(), facts.read()]), { holdsLock: true });
+    const readBoth = () => Promise.all([this.job.records.read(), confirmScheduleFacts(this.job)]);
+    const read = await retryThrottled(this.job, readBoth, { holdsLock: true });
     // After a loss, the record may show the run of the next holder. The tick stays pending.
     if (!read || !lease.isSafe) return undefined;
 

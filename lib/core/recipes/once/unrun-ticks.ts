@@ -1,6 +1,7 @@
 import { isDuringPause, type JobFacts } from './job-facts.js';
 import type { JobRecord } from './job-record.js';
 import type { JobRuntime } from './job-runtime.js';
+import { DEFAULT_CATCH_UP_MS } from './schedule.js';
 
 /** Limits the counting: a job that is due every second misses 86,400 ticks in one day of downtime. */
 const MAX_COUNTED_TICKS = 100;
@@ -10,7 +11,7 @@ const MAX_COUNTED_TICKS = 100;
  * due during a run. Otherwise it is `missed`, because no process has run it in time. The ticks of a pause are neither.
  */
 export function reportUnrunTicks(
-  { context, label, definition }: JobRuntime,
+  { context, key, label, definition }: JobRuntime,
   record: JobRecord,
   tick: number,
   facts: JobFacts,
@@ -28,7 +29,7 @@ export function reportUnrunTicks(
     return next !== undefined && isDuringPause(facts, next) ? schedule.nextDue(facts.pause?.until ?? tick) : next;
   };
 
-  for (let at = getNextTick(reportedUpTo); at !== undefined && at < tick; at = getNextTick(at)) {
+  for (let at = getNextTick(Math.max(reportedUpTo, facts.missedUntil ?? -Infinity)); at !== undefined && at < tick; at = getNextTick(at)) {
     const wasDuringRun = at <= (last?.ended ?? -Infinity) || at >= (run?.tick ?? Infinity);
     (wasDuringRun ? merged : missed).push(at);
     if (merged.length + missed.length === MAX_COUNTED_TICKS) break;
@@ -38,6 +39,10 @@ export function reportUnrunTicks(
     const newest = ticks.at(-1);
     if (newest !== undefined) context.telemetry.tick(label, what, newest, ticks.length, undefined);
   }
+
+  // A frequent job misses a few ticks in every restart.
+  const [oldest = tick] = missed;
+  if (schedule.intervalMs === undefined && tick - oldest > DEFAULT_CATCH_UP_MS) context.incidents.onTickMissed(key, oldest);
 }
 
 /** Returns the time up to which every tick has run or has been reported, or `undefined` for a new job. */

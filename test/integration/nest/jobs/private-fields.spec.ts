@@ -89,7 +89,7 @@ describe('a job whose timer cannot be read', () => {
     }
     await fleet.storeOldRecord();
     await fleet.start([fleet.defineJob(Cron('0 1 * * *', { timeZone: 'UTC' }), { catchUp: '1d' }), RemoveOptions]);
-    expect([fleet.runs, fleet.warnings]).toEqual([['05T01:00:00'], []]);
+    expect([fleet.runs, fleet.warnings]).toEqual([['05T01:00:00'], [expect.stringContaining('has missed')]]);
   });
 
   it.each(CRON_JOB_CHANGES)('is rejected by lockCronJob() if %s', async (_name, change) => {

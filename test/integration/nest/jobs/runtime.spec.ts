@@ -67,7 +67,7 @@ describe('LockService.scheduleJob()', () => {
     await expect(locks.runJob('report')).rejects.toThrow(/no job with the key "report"/);
     locks.scheduleJob('report', { every: '1m' }, fleet.recordRun);
     await fleet.advance(MINUTE);
-    expect(fleet.runs).toEqual(['05T02:03:00']);
+    expect(fleet.runs).toEqual(['05T02:02:00', '05T02:03:00']);
   });
 
   it('logs an error from the callback, continues, and leaves no timer after shutdown', async () => {
@@ -147,6 +147,12 @@ describe('LockService.lockCronJob()', () => {
     await fleet.advance(MINUTE);
     expect(fleet.runs).toEqual(['05T02:02:00']);
     expect(String(fleet.errors.splice(0))).toMatch(/started again after its job was stopped or replaced/);
+  });
+
+  it("rejects a `timeZone` that is not the CronJob's", async () => {
+    const locks = await startLocks();
+    const cronJob = new CronJob('0 3 * * *', fleet.recordRun, null, false, 'Asia/Tokyo');
+    expect(() => locks.lockCronJob('report', cronJob, { timeZone: 'UTC' })).toThrow(/time zone of the CronJob/);
   });
 
   it('rejects another object, and a CronJob that is already locked', async () => {

@@ -73,7 +73,7 @@ describe('a deployment that interrupts the run at 03:00 and moves the job', () =
   async function interruptRun(): Promise<void> {
     await deploy('0 3 * * *', 'UTC', () => fleet.runs.length > 1 && once(currentLease().signal, 'abort'));
     await fleet.advanceTo('06T03:02');
-    await fleet.stop();
+    await Promise.all([fleet.stop(), fleet.advance(30 * SECOND)]);
     expect(fleet.runs.splice(0)).toEqual(['05T03:00:00', '06T03:00:00']);
   }
 

@@ -24,7 +24,7 @@ describe('an @Interval whose delay is a string', () => {
     await fleet.start([definePoll(1_000)]);
     expect((await fleet.backend.marks!.read('report')).text).toContain('"next":"2026-05-05T02:00:01.000Z"');
     await fleet.advance(SECOND);
-    expect(fleet.runs).toEqual(['05T02:00:01']);
+    expect(fleet.runs).toEqual(['05T02:00:00', '05T02:00:01']);
   });
 
   it('warns if the delay is not a number', async () => {

@@ -1,0 +1,48 @@
+import { parseCronExpression } from '../../../lib/nest/schedule/cron.expression.js';
+import { createCronSchedule, createFieldSchedule } from '../../../lib/nest/schedule/cron.schedule.js';
+import { parseZone } from '../../../lib/nest/schedule/time-zone.js';
+
+const HOUR = 3_600_000;
+
+function describeZone(expression: string, timeZone: string) {
+  return createFieldSchedule(expression, parseCronExpression(expression), parseZone({ timeZone }), true).machineZone;
+}
+
+it.each<[string, string, string, boolean]>([
+  ['0 3 * * *', 'Europe/Berlin', 'Europe/Paris', true],
+  ['30 2 * * *', 'America/New_York', 'America/Toronto', true],
+  ['0 3 * * *', 'Europe/Berlin', 'Asia/Tokyo', false],
+  ['0 3 * * *', 'Europe/London', 'Africa/Abidjan', false],
+  ['0 3 15 1 *', 'Europe/London', 'Africa/Abidjan', true],
+  ['0 * * * *', 'Europe/Berlin', 'America/New_York', true],
+  ['0 * * * *', 'Europe/Berlin', 'Asia/Kathmandu', false],
+  ['0 */2 * * *', 'UTC', 'Africa/Johannesburg', true],
+  ['0 */2 * * *', 'UTC', 'Europe/Athens', false],
+  ['0,5,30 * * * *', 'UTC', 'Asia/Kathmandu', false],
+  ['* 0-2,4-23 * * *', 'UTC', 'Africa/Lagos', false],
+  ['* * * * 1-5', 'UTC', 'Africa/Lagos', false],
+  ['0 3 * * *', 'Pacific/Honolulu', 'Pacific/Kiritimati', true],
+  ['0 3 * * 1', 'Pacific/Honolulu', 'Pacific/Kiritimati', false],
+])('%s has the same ticks in %s and %s: %s', (expression, own, other, expected) => {
+  expect(describeZone(expression, own)?.hasSameTicksIn(other, [])).toBe(expected);
+});
+
+it.each<[string, number[], boolean]>([
+  ['0 3 * * *', [HOUR, 2 * HOUR], true],
+  ['0 3 * * *', [HOUR, HOUR], false],
+  ['0 * * * *', [HOUR, HOUR], true],
+  ['0 3 * * *', [], false],
+])('compares %s in Berlin with an unknown zone by its offsets %j', (expression, offsets, expected) => {
+  expect(describeZone(expression, 'Europe/Berlin')?.hasSameTicksIn('Europe/Atlantis', offsets)).toBe(expected);
+});
+
+it.each<[string, object, boolean]>([
+  ['0 3 * * *', {}, true],
+  ['0 3 * * *', { timeZone: 'local' }, true],
+  ['0 3 * * *', { timeZone: 'UTC' }, false],
+  ['0 3 * * *', { utcOffset: 0 }, false],
+  ['* * * * *', {}, false],
+  ['*/5 * * * *', {}, false],
+])("%s with %j depends on the machine's zone: %s", (expression, zone, expected) => {
+  expect(createCronSchedule(expression, zone).machineZone !== undefined).toBe(expected);
+});
