@@ -16,7 +16,14 @@ import type { Schedule } from '../../core/recipes/once/schedule.js';
 import { listsTimesOfDay, parseCronExpression } from './cron.expression.js';
 import { type CronFields, DAY_MS, findMatch, HOUR_MS, MAX_SEARCH_MS, SECOND_MS } from './cron.fields.js';
 import { describeMachineZone } from './machine-zone.js';
-import { type CronZone, findOffsetChange, isMachineZone, type OffsetAt, type OffsetChange, parseZone } from './time-zone.js';
+import {
+  type CronZone,
+  findOffsetChange,
+  isMachineZone,
+  type OffsetAt,
+  type OffsetChange,
+  parseZone,
+} from './time-zone.js';
 
 /** Longer than any daylight saving shift. */
 const MAX_SHIFT_MS = 3 * HOUR_MS;
@@ -40,7 +47,12 @@ export function createCronSchedule(expression: string, zone: CronZone): Schedule
 }
 
 /** Creates the schedule of an expression that is already parsed. */
-export function createFieldSchedule(expression: string, fields: CronFields, zone: OffsetAt, followsMachine: boolean): Schedule {
+export function createFieldSchedule(
+  expression: string,
+  fields: CronFields,
+  zone: OffsetAt,
+  followsMachine: boolean,
+): Schedule {
   const hasFixedTimes = listsTimesOfDay(expression);
 
   const inZone = (offsetAt: OffsetAt): Schedule => {

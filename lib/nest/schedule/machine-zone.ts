@@ -77,7 +77,8 @@ function hasSameTicks({ fields, inZone }: Expression, own: OffsetAt, other: Offs
 
 /** Whether the times of day that match stay the same if all are moved by `shiftMs`. */
 function repeatsAfter({ hour, minute }: CronFields, shiftMs: number): boolean {
-  const matches = (minuteOfDay: number): boolean => hour.has(Math.floor(minuteOfDay / 60)) && minute.has(minuteOfDay % 60);
+  const matches = (minuteOfDay: number): boolean =>
+    hour.has(Math.floor(minuteOfDay / 60)) && minute.has(minuteOfDay % 60);
 
   for (let minuteOfDay = 0; minuteOfDay < MINUTES_PER_DAY; minuteOfDay++) {
     if (matches(minuteOfDay) !== matches((minuteOfDay + shiftMs / MINUTE_MS) % MINUTES_PER_DAY)) return false;

@@ -27,7 +27,9 @@ const MACHINE_ZONE = /^(?:local|system|default|)$/i;
 const FIXED_OFFSET = /^(?:utc|gmt)(?:([+-])(\d{1,2})(?::(\d\d))?(?::\d\d)?)?$/i;
 
 export function isMachineZone({ timeZone, utcOffset }: CronZone): boolean {
-  return utcOffset == null && (timeZone == null || (typeof timeZone === 'string' && MACHINE_ZONE.test(timeZone.trim())));
+  return (
+    utcOffset == null && (timeZone == null || (typeof timeZone === 'string' && MACHINE_ZONE.test(timeZone.trim())))
+  );
 }
 
 /** @throws LockOptionsError if the time zone or offset is invalid */

@@ -105,7 +105,9 @@ it('does not let a worker run a tick from which another instance has returned ea
   const web = await start(withRole('web'));
   await until(() => getTicks('web').length > 0);
   const callWorker = (): Promise<void> =>
-    worker.service.settle().catch((error: unknown) => expect(String(error)).toContain('was called directly'));
+    worker.service.settle().catch((error: unknown) => {
+      if (!String(error).includes('was called directly')) throw error;
+    });
   await callWorker();
   await web.app.get(SchedulerRegistry).getCronJobs().values().next().value?.stop();
   await until(async () => {

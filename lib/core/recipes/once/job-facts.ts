@@ -130,8 +130,11 @@ export function parseJobFacts(text: string): JobFacts | undefined {
     isOptionalPart(facts['run'], isOrigin) &&
     isOptionalPart(facts['last'], isOrigin) &&
     isOptionalPart(facts['lastError'], ({ name, code = '', at }) => isText(name) && isText(code) && isTime(at)) &&
-    [facts['intervalMs'], facts['missedUntil'], facts['lastSuccess'], facts['failingSince']].every((time = 0) => isTime(time)) &&
-    (facts['zoneOffsets'] === undefined || (Array.isArray(facts['zoneOffsets']) && facts['zoneOffsets'].every(isTime))) &&
+    [facts['intervalMs'], facts['missedUntil'], facts['lastSuccess'], facts['failingSince']].every((time = 0) =>
+      isTime(time),
+    ) &&
+    (facts['zoneOffsets'] === undefined ||
+      (Array.isArray(facts['zoneOffsets']) && facts['zoneOffsets'].every(isTime))) &&
     (facts['timeZone'] === undefined || isText(facts['timeZone']));
   return isValid ? facts : undefined;
 }

@@ -29,7 +29,11 @@ export function reportUnrunTicks(
     return next !== undefined && isDuringPause(facts, next) ? schedule.nextDue(facts.pause?.until ?? tick) : next;
   };
 
-  for (let at = getNextTick(Math.max(reportedUpTo, facts.missedUntil ?? -Infinity)); at !== undefined && at < tick; at = getNextTick(at)) {
+  for (
+    let at = getNextTick(Math.max(reportedUpTo, facts.missedUntil ?? -Infinity));
+    at !== undefined && at < tick;
+    at = getNextTick(at)
+  ) {
     const wasDuringRun = at <= (last?.ended ?? -Infinity) || at >= (run?.tick ?? Infinity);
     (wasDuringRun ? merged : missed).push(at);
     if (merged.length + missed.length === MAX_COUNTED_TICKS) break;
@@ -42,7 +46,9 @@ export function reportUnrunTicks(
 
   // A frequent job misses a few ticks in every restart.
   const [oldest = tick] = missed;
-  if (schedule.intervalMs === undefined && tick - oldest > DEFAULT_CATCH_UP_MS) context.incidents.onTickMissed(key, oldest);
+  if (schedule.intervalMs === undefined && tick - oldest > DEFAULT_CATCH_UP_MS) {
+    context.incidents.onTickMissed(key, oldest);
+  }
 }
 
 /** Returns the time up to which every tick has run or has been reported, or `undefined` for a new job. */

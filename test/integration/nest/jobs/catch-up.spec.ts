@@ -34,7 +34,9 @@ const CRON_JOBS: [string, Start][] = [
   ['@Cron', startCron],
   [
     'scheduleJob()',
-    atRunTime((locks, options, work) => locks.scheduleJob('report', { cron: DAILY, timeZone: 'UTC', ...options }, work)),
+    atRunTime((locks, options, work) =>
+      locks.scheduleJob('report', { cron: DAILY, timeZone: 'UTC', ...options }, work),
+    ),
   ],
   [
     'lockCronJob()',

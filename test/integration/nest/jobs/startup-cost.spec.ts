@@ -12,7 +12,7 @@ const fleet = useFleet();
 function defineJobs(count: number, createTimer: () => MethodDecorator): Type[] {
   return Array.from({ length: count }, (_, index) => {
     class Report {
-      @(createTimer())
+      @createTimer()
       @Locked(`report:${String(index)}`, { once: 'tick' })
       async write(): Promise<void> {}
     }

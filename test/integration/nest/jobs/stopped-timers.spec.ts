@@ -23,6 +23,10 @@ const startLockedCronJob: Start = async () => {
 };
 
 const stop: Change = (registry) => registry.getCronJob('report').stop();
+const restart: Change = (registry) => {
+  stop(registry);
+  registry.getCronJob('report').start();
+};
 const deleteCronJob: Change = (registry) => registry.deleteCronJob('report');
 const deleteInterval: Change = (registry) => registry.deleteInterval(registry.getIntervals()[0]!);
 
@@ -61,7 +65,7 @@ it.each<[string, Start, Change]>([
 it.each<[string, Start, Change]>([
   ['the only tick of a @Cron with a date', startOneTime, () => undefined],
   ['setTime()', startCron, (registry) => registry.getCronJob('report').setTime(new CronTime('0 * * * * *'))],
-  ['stop() and start()', startCron, (registry) => [stop(registry), registry.getCronJob('report').start()]],
+  ['stop() and start()', startCron, restart],
 ])('a standby still takes over after %s', async (_, start, change) => {
   await changeStandbys(start, change);
   expect(fleet.runs).toEqual(['05T02:01:00']);

@@ -1,3 +1,4 @@
+import { jest } from '@jest/globals';
 import { Locker } from 'nestjs-locked';
 import { redis } from 'nestjs-locked/redis';
 import { getJobFactsKey } from '../../../../lib/core/operations/record-keys.js';
@@ -20,7 +21,8 @@ interface Setup {
   readonly allow?: string[];
 }
 
-const TIMEOUT_MS = 120_000;
+jest.setTimeout(120_000);
+
 const [BERLIN, TOKYO] = ['Europe/Berlin', 'Asia/Tokyo'];
 const CONFLICT = /"report" has no `timeZone`.*Set `timeZone`/;
 /** Due every second, in every zone, except in a month that is far away. The ticks therefore depend on the zone. */
@@ -35,7 +37,7 @@ const stopAll = () => Promise.all(children.splice(0).map((child) => child.stop()
 
 beforeAll(async () => {
   server = await startServer('redis');
-}, TIMEOUT_MS);
+});
 beforeEach(async () => {
   keyspace = await RedisKeyspace.create(server.url);
   locker = new Locker(redis(keyspace.options));
@@ -43,7 +45,7 @@ beforeEach(async () => {
 afterEach(async () => {
   await stopAll();
   await locker.close();
-  await locker.backend.close();
+  await locker.backend.close?.();
   await keyspace.remove();
 });
 afterAll(() => server.stop());
@@ -51,7 +53,10 @@ afterAll(() => server.stop());
 async function start(zone: string, setup: Setup = {}) {
   const argument = JSON.stringify({ backend: keyspace.options, cron: '0 3 * * *', ...setup });
   const env = { ...process.env, TZ: zone };
-  const child = new Child<Message>('test/integration/nest/jobs/time-zones.child.mjs', [argument], { env, silent: true });
+  const child = new Child<Message>('test/integration/nest/jobs/time-zones.child.mjs', [argument], {
+    env,
+    silent: true,
+  });
   children.push(child);
   const receive = async <Field extends keyof Message>(field: Field): Promise<Message[Field]> =>
     (await child.receive({ matches: (message) => field in message }))[field];
@@ -63,9 +68,7 @@ async function storeFacts(facts: object): Promise<void> {
   while (!(await marks.replace(key, (await marks.read(key)).text, JSON.stringify({ v: 1, ...facts }))));
 }
 
-const test = (title: string, run: () => Promise<void>): void => it(title, run, TIMEOUT_MS);
-
-test('refuses to start in a zone that gives other ticks, and the process can exit', async () => {
+it('refuses to start in a zone that gives other ticks, and the process can exit', async () => {
   await start(BERLIN);
   const { child, startup } = await start(TOKYO);
   expect(startup).toMatch(CONFLICT);
@@ -73,43 +76,43 @@ test('refuses to start in a zone that gives other ticks, and the process can exi
   expect(await child.exited).toEqual({ code: 0, signal: null });
 });
 
-test('refuses one of two instances that start at the same moment', async () => {
+it('refuses one of two instances that start at the same moment', async () => {
   const instances = await Promise.all([start(BERLIN), start(TOKYO)]);
   expect(instances.map(({ startup }) => startup).sort()).toEqual([expect.stringMatching(CONFLICT), 'started']);
 });
 
-test('accepts another name of the zone, a changed expression, and ticks that do not differ', async () => {
+it('accepts another name of the zone, a changed expression, and ticks that do not differ', async () => {
   const instances = await Promise.all([start('Asia/Kolkata'), start('Asia/Calcutta', { cron: '0 4 * * *' })]);
   instances.push(await start('Asia/Colombo'), await start(TOKYO, { cron: '* * * * *' }));
   expect(instances.map(({ startup }) => startup)).toEqual(['started', 'started', 'started', 'started']);
 });
 
-test('neither stores nor checks the zone of an instance that does not schedule the job', async () => {
+it('neither stores nor checks the zone of an instance that does not schedule the job', async () => {
   const instances = [await start(TOKYO, { cronJobs: false }), await start(BERLIN)];
   instances.push(await start(TOKYO, { options: { disabled: true } }));
   expect(instances.map(({ startup }) => startup)).toEqual(['started', 'started', 'started']);
 });
 
-test('accepts `utcOffset`', async () => {
+it('accepts `utcOffset`', async () => {
   await storeFacts({ timeZone: BERLIN });
   const { receive } = await start(TOKYO, { cron: EVERY_SECOND, options: { utcOffset: 60 } });
   await receive('ran');
 });
 
-test('runs in a zone that has no name', async () => {
+it('runs in a zone that has no name', async () => {
   const { child, receive } = await start('JST-9', { cron: EVERY_SECOND });
   await receive('ran');
   expect(child.messages.filter(({ error }) => error)).toEqual([]);
 });
 
-test('only warns if `strict` allows it', async () => {
+it('only warns if `strict` allows it', async () => {
   await storeFacts({ timeZone: BERLIN });
   const { receive } = await start(TOKYO, { cron: EVERY_SECOND, allow: ['job-time-zone'] });
   expect(await receive('warning')).toBe('job-time-zone');
   await receive('ran');
 });
 
-test('leaves its ticks to others if it learns of another zone later', async () => {
+it('leaves its ticks to others if it learns of another zone later', async () => {
   const tokyo = await start(TOKYO, { cron: EVERY_SECOND });
   await tokyo.receive('ran');
   await storeFacts({ timeZone: BERLIN });
@@ -122,7 +125,7 @@ test('leaves its ticks to others if it learns of another zone later', async () =
 });
 
 describe.each(['@Cron', 'scheduleJob()', 'lockCronJob()'])('a job of %s', (kind) => {
-  test('fails after all machines have moved, until one deployment has set `timeZone`', async () => {
+  it('fails after all machines have moved, until one deployment has set `timeZone`', async () => {
     const setup = { kind, cron: EVERY_SECOND };
     await (await start(BERLIN, setup)).receive('ran');
     await stopAll();
