@@ -5,8 +5,8 @@ import { LockBackendError } from '../../contract/errors.js';
 export const MAX_ATTEMPTS = 3;
 
 /**
- * How a run ended: the callback returned (`done`) or threw (`failed`), or every attempt died or lost the lock
- * (`givenUp`).
+ * How a run ended: the callback returned (`done`) or threw (`failed`), or every attempt died, lost the lock or
+ * outlasted `maxHold` (`givenUp`).
  */
 export type RunOutcome = 'done' | 'failed' | 'givenUp';
 
