@@ -46,6 +46,7 @@ export function reportUnrunTicks(
 
   // A frequent job misses a few ticks in every restart.
   const [oldest = tick] = missed;
+
   if (schedule.intervalMs === undefined && tick - oldest > DEFAULT_CATCH_UP_MS) {
     context.incidents.onTickMissed(key, oldest);
   }
