@@ -3,6 +3,7 @@ import { LockService } from 'nestjs-locked';
 import request from 'supertest';
 import { DataSource } from 'typeorm';
 import { Order } from '../../sample-app/src/orders/order.entity.js';
+import { PendingOrdersJob } from '../../sample-app/src/orders/pending-orders.job.js';
 import { OrdersService } from '../../sample-app/src/orders/orders.service.js';
 import { RETRY_WINDOW_MS } from '../../sample-app/src/orders/payments.service.js';
 import { Stock } from '../../sample-app/src/stock/stock.entity.js';
@@ -166,6 +167,14 @@ describe("the sample's shop", () => {
 
       await runJob();
       expect(await shop.readState()).toMatchObject({ left: 96, orders: ['pending', 'paid', 'paid', 'pending'] });
+    });
+
+    it('starts no payment once the shutdown has begun', async () => {
+      await interruptOrders(61_000);
+      shop.app.get(PendingOrdersJob).onModuleDestroy();
+
+      await runJob();
+      expect(await shop.readState()).toMatchObject({ orders: ['pending'] });
     });
 
     it('finishes the other orders while one payment hangs, and ends without it', async () => {

@@ -1,4 +1,4 @@
-import { Injectable, Logger } from '@nestjs/common';
+import { Injectable, Logger, type OnModuleDestroy } from '@nestjs/common';
 import { Cron, CronExpression } from '@nestjs/schedule';
 import { currentLease, Locked } from 'nestjs-locked';
 import { withTimeout } from '../with-timeout.js';
@@ -12,10 +12,15 @@ const CONCURRENT_PAYMENTS = 20;
 const PAYMENT_TIMEOUT_MS = 30_000;
 
 @Injectable()
-export class PendingOrdersJob {
+export class PendingOrdersJob implements OnModuleDestroy {
   private readonly logger = new Logger(PendingOrdersJob.name);
+  private isStopping = false;
 
   constructor(private readonly orders: OrdersService) {}
+
+  onModuleDestroy(): void {
+    this.isStopping = true;
+  }
 
   /** Finishes the interrupted orders that no buyer has retried. Each minute, one of the workers runs it. */
   @Cron(CronExpression.EVERY_MINUTE)
@@ -29,8 +34,8 @@ export class PendingOrdersJob {
 
   private async payEach(queue: Iterable<Order>): Promise<void> {
     for (const order of queue) {
-      // Stop at shutdown.
-      if (currentLease().signal.aborted) return;
+      // The next tick finishes the remaining orders.
+      if (this.isStopping || currentLease().signal.aborted) return;
 
       try {
         await withTimeout(this.orders.pay(order), PAYMENT_TIMEOUT_MS);

@@ -40,7 +40,7 @@ export interface JobRun {
   readonly endedAt: Date;
   /**
    * `done`: the callback returned. `failed`: it threw an error. `givenUp`: in three consecutive attempts, the process
-   * died or lost the lock.
+   * died, lost the lock or outlasted `maxHold`.
    */
   readonly outcome: EndedRun['outcome'];
   /** The `instance` option of the run's process. `undefined` for `once()`, and for a process of version 1.10.0. */

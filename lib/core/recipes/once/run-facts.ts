@@ -51,7 +51,10 @@ export class RunFactsWriter {
     const { context, facts, label, throttles, stopSignal } = this.job;
     const writing = this.#writing
       .then((known) => runOrBypass(throttles.ends, () => facts.update(change, known), stopSignal))
-      .catch((error: unknown) => void context.telemetry.backgroundError(label, error));
+      .catch((error: unknown) => {
+        context.telemetry.backgroundError(label, error);
+        return undefined;
+      });
     this.#writing = context.client.background.track(writing);
   }
 }
