@@ -95,7 +95,8 @@ it('neither stores nor checks the zone of an instance that does not schedule the
 
 it('accepts `utcOffset`', async () => {
   await storeFacts({ timeZone: BERLIN });
-  const { receive } = await start(TOKYO, { cron: EVERY_SECOND, options: { utcOffset: 60 } });
+  const { receive, startup } = await start(TOKYO, { cron: EVERY_SECOND, options: { utcOffset: 60 } });
+  expect(startup).toBe('started');
   await receive('ran');
 });
 
