@@ -32,13 +32,17 @@ export class JobCatalogue {
     return (await this.#readPages()).flatMap(({ jobs }) => jobs);
   }
 
-  /** Adds the entries that are missing. It writes nothing if there are none. */
-  async add(entries: readonly CatalogueEntry[]): Promise<void> {
+  /**
+   * Adds the entries that are missing. It writes nothing if there are none.
+   *
+   * @param getEntries is called after each read, so that a job that was stopped and forgotten meanwhile is not added
+   */
+  async add(getEntries: () => readonly CatalogueEntry[]): Promise<void> {
     // A conflict means that another process has changed the page, usually by adding the same jobs.
     for (;;) {
       const pages = await this.#readPages();
       const known = new Set(pages.flatMap(({ jobs }) => jobs.map(({ key }) => key)));
-      const missing = entries.filter(({ key }) => !known.has(key));
+      const missing = getEntries().filter(({ key }) => !known.has(key));
       if (missing.length === 0) return;
       await this.#addToFirstPageWithRoom(pages, missing);
     }

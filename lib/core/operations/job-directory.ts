@@ -9,18 +9,26 @@ import { READ_CONCURRENCY } from './heartbeat/heartbeat-slots.js';
 import { type CatalogueEntry, JobCatalogue } from './job-catalogue.js';
 import type { JobInfo } from './lock-info.js';
 
-/** A job that keeps running is registered again after this time, in case the backend has lost the catalogue. */
-const REGISTRATION_TTL_MS = 10 * 60_000;
-const RETRY_DELAY_MS = 60_000;
+/**
+ * The backend may lose the catalogue, so a Locker with jobs checks it at this interval. That lists them again within a
+ * minute. A failed write is retried at the same interval.
+ */
+const CHECK_INTERVAL_MS = 45_000;
+
+interface OwnJob {
+  readonly entry: CatalogueEntry;
+  /** Aborts when the job stops. */
+  readonly signal: AbortSignal;
+}
 
 /** Registers this Locker's jobs in the catalogue, in the background, and implements `jobs()` and `forgetJob()`. */
 export class JobDirectory {
   readonly #catalogue: JobCatalogue;
   /** The jobs that are waiting to be written to the catalogue. */
   readonly #pending = new Map<string, CatalogueEntry>();
-  #registered = { keys: new Set<string>(), until: -Infinity };
-  /** Set from the time that a write is scheduled until it has ended. */
+  readonly #own = new Map<string, OwnJob>();
   #timer: ClockTimer | undefined;
+  #isWriting = false;
   #isClosed = false;
 
   constructor(
@@ -31,14 +39,14 @@ export class JobDirectory {
     this.#catalogue = new JobCatalogue(client);
   }
 
-  register(entry: CatalogueEntry): void {
-    const now = this.clock.mono();
-    if (now > this.#registered.until) this.#registered = { keys: new Set(), until: now + REGISTRATION_TTL_MS };
-    if (!this.client.backend.marks || this.#registered.keys.has(entry.key)) return;
-    this.#registered.keys.add(entry.key);
-    this.#pending.set(entry.key, entry);
+  /** @param signal aborts when the job stops */
+  register(entry: CatalogueEntry, signal: AbortSignal): void {
+    if (!this.client.backend.marks || this.#own.get(entry.key)?.signal === signal) return;
+
+    this.#own.set(entry.key, { entry, signal });
     // The jobs of an application register together, and are written together.
-    if (!this.#timer) this.#scheduleWrite(0);
+    if (this.#pending.size === 0 && !this.#isWriting) this.#scheduleWrite(0);
+    this.#pending.set(entry.key, entry);
   }
 
   async list(prefix: string): Promise<JobInfo[]> {
@@ -49,7 +57,7 @@ export class JobDirectory {
   }
 
   async forget(key: string): Promise<boolean> {
-    this.#registered.keys.delete(key);
+    this.#own.delete(key);
     const wasPending = this.#pending.delete(key);
     return (await this.#catalogue.remove(key)) || wasPending;
   }
@@ -60,21 +68,38 @@ export class JobDirectory {
   }
 
   #scheduleWrite(delayMs: number): void {
-    if (!this.#isClosed) this.#timer = this.clock.setTimer(() => void this.#writePending(), delayMs);
+    this.#timer?.cancel();
+    if (!this.#isClosed) this.#timer = this.clock.setTimer(() => void this.#writeMissing(), delayMs);
   }
 
-  async #writePending(): Promise<void> {
-    const entries = [...this.#pending.values()];
+  async #writeMissing(): Promise<void> {
+    if (this.#getEntries().length === 0) return;
+
+    const pendingKeys = [...this.#pending.keys()];
+    this.#isWriting = true;
 
     try {
-      await this.client.background.track(this.#catalogue.add(entries));
-      for (const { key } of entries) this.#pending.delete(key);
-      this.#timer = undefined;
-      if (this.#pending.size > 0) this.#scheduleWrite(0);
+      await this.client.background.track(this.#catalogue.add(() => this.#getEntries()));
+      for (const key of pendingKeys) this.#pending.delete(key);
+      this.#scheduleWrite(this.#pending.size > 0 ? 0 : CHECK_INTERVAL_MS);
     } catch (error) {
       if (!this.#isClosed) this.onFailure(error);
-      this.#scheduleWrite(RETRY_DELAY_MS);
+      this.#scheduleWrite(CHECK_INTERVAL_MS);
+    } finally {
+      this.#isWriting = false;
     }
+  }
+
+  /** Returns the jobs that the catalogue must contain. A job that has stopped is written only once. */
+  #getEntries(): CatalogueEntry[] {
+    const entries = new Map(this.#pending);
+
+    for (const [key, { entry, signal }] of this.#own) {
+      if (signal.aborted) this.#own.delete(key);
+      else entries.set(key, entry);
+    }
+
+    return [...entries.values()];
   }
 
   async #describe({ key, method }: CatalogueEntry): Promise<JobInfo> {

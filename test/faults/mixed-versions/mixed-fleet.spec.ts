@@ -1,5 +1,6 @@
 // Runs processes of the last release with current ones: the queue, shared locks, permits, jobs, heartbeats and claims.
 import { DEDICATED_BACKEND_NAMES, DEDICATED_BACKENDS } from '../../support/security/dedicated-backends.js';
+import { describeBusyProcesses } from './fleet/describe-busy-processes.js';
 import { describeClaims } from './fleet/describe-claims.js';
 import { describeLocks } from './fleet/describe-locks.js';
 import { describeOperations } from './fleet/describe-operations.js';
@@ -12,5 +13,6 @@ describe.each(DEDICATED_BACKEND_NAMES)('a mixed fleet on %s', (backend) => {
   const fleet = useFleet(getRelease, DEDICATED_BACKENDS[backend]);
   describeLocks(fleet, { hasQueue: backend !== 'sqlite' });
   describeOperations(fleet);
+  describeBusyProcesses(fleet);
   describeClaims(fleet);
 });

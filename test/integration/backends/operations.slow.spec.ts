@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { loadBackend } from '../../../lib/backends/backend.loader.js';
-import { every, Locker, type LockerOptions } from '../../../lib/core/index.js';
+import { every, type Lease, Locker, type LockerOptions } from '../../../lib/core/index.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
 import { Lockers } from '../../support/cli/lockers.js';
 import { CONTENDED_BACKENDS, type ContendedBackend } from '../../support/fixtures/contended-backends.js';
@@ -102,6 +102,23 @@ describe.each(Object.entries(CONTENDED_BACKENDS))('inspection and revoking on %s
       });
       expect(await Promise.all(results)).toEqual(['revoked', 'revoked']);
     });
+
+  test('names 200 locks of one holder, and revokes them concurrently from 4 other Lockers', async () => {
+    const holder = await open('busy');
+    const operators = await Promise.all([0, 1, 2, 3].map((index) => open(`operator-${String(index)}`)));
+    const leases: Lease[] = [];
+    for (let index = 0; index < 200; index++) leases.push(await holder.acquire(`busy:${String(index)}`));
+    await pollUntil(
+      'all locks are counted',
+      async () => (await operators[0]!.list({ prefix: 'busy:', limit: 1 })).totals.held === 200,
+    );
+
+    const results = await Promise.all(
+      leases.map(({ token }, index) => operators[index % 4]!.revoke(`busy:${String(index)}`, { token, reason: 'stuck' })),
+    );
+    expect(new Set(results.map(({ outcome }) => outcome))).toEqual(new Set(['revoked']));
+    expect(new Set(leases.map(({ state }) => state))).toEqual(new Set(['lost']));
+  });
 
   test('lists a job that no process schedules, until it is forgotten', async () => {
     const [worker, operator] = [await open('worker'), await open('operator')];

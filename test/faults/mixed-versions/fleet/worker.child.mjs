@@ -86,6 +86,7 @@ const commands = {
   resumeTick: () => resumeTick(),
   jobStatus: (key) => locks.jobStatus(key),
 
+  list: (options) => locks.list(options),
   inspect: (key) => locks.inspect(key),
   revoke: (key, options) => locks.revoke(key, options),
   listJobs: async (prefix) => (await locks.jobs({ prefix })).map(({ key }) => key).sort(),

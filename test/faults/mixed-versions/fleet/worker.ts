@@ -1,7 +1,9 @@
 import type {
   CallOptions,
   ClaimOptions,
+  ListOptions,
   LockInspection,
+  LockList,
   LockOptions,
   RevokeOptions,
   RevokeResult,
@@ -62,6 +64,8 @@ interface Commands {
   jobStatus(key: string): SerializedJobStatus;
   /** The dates in the result are strings. */
   inspect(key: string): LockInspection;
+  /** The dates in the result are strings. The last release returns no `totals`. */
+  list(options: ListOptions): LockList;
   revoke(key: string, options: RevokeOptions): Pick<RevokeResult, 'outcome'>;
   /** Returns the sorted keys in the job catalogue. */
   listJobs(prefix: string): string[];

@@ -1,6 +1,6 @@
 import { every } from '../../../../lib/core/index.js';
 import { getCatalogueKey } from '../../../../lib/core/operations/record-keys.js';
-import { fails } from '../../../support/core/faulty-backend.js';
+import { delayRequest, fails } from '../../../support/core/faulty-backend.js';
 import { Fleet, type Process } from './fleet.js';
 
 const MINUTE = every(60_000);
@@ -57,6 +57,53 @@ describe('jobs()', () => {
     await fleet.clock.advance(0);
     expect([await listKeys(), worker.logs]).toEqual([[], [expect.stringContaining('could not add its jobs')]]);
     await fleet.clock.advance(60_000);
+    expect(await listKeys()).toEqual(['report']);
+  });
+
+  test.each([1_000, 44_000, 3_600_000])(
+    'lists a daily job again within a minute if the backend loses the catalogue after %i ms',
+    async (delayMs) => {
+      worker.locks.job('report', every(86_400_000), { method: 'Reports.send' });
+      await fleet.clock.advance(delayMs);
+      const key = getCatalogueKey(0);
+      await fleet.real.marks.replace(key, (await fleet.real.marks.read(key)).text, 'gone', 0);
+      expect(await listKeys()).toEqual([]);
+      await fleet.clock.advance(60_000);
+      expect(await operator.locks.jobs()).toMatchObject([{ key: 'report', method: 'Reports.send' }]);
+    },
+  );
+
+  test('a process whose jobs have stopped sends no requests, and does not undo forgetJob()', async () => {
+    const jobs = ['a', 'b'].map((key) => worker.locks.job(key, MINUTE));
+    await fleet.clock.advance(0);
+    jobs[0]?.remove();
+    await operator.locks.forgetJob('a');
+    await fleet.clock.advance(120_000);
+    expect(await listKeys()).toEqual(['b']);
+
+    jobs[1]?.stop();
+    const requests = worker.backend.calls.length;
+    await fleet.clock.advance(120_000);
+    expect([worker.backend.calls.length, fleet.clock.pendingTimers]).toEqual([requests, 0]);
+  });
+
+  test('a slow check does not add a job that was stopped and forgotten meanwhile', async () => {
+    const job = worker.locks.job('report', MINUTE);
+    await fleet.clock.advance(0);
+    worker.backend.next.readMark = [delayRequest(1_000)];
+    await fleet.clock.advance(45_500);
+    job.remove();
+    await operator.locks.forgetJob('report');
+    await fleet.clock.advance(1_000);
+    expect([worker.backend.next.readMark, await listKeys()]).toEqual([[], []]);
+  });
+
+  test('lists a new job at once, also if it replaces one that was removed and forgotten', async () => {
+    worker.locks.job('report', MINUTE).remove();
+    await fleet.clock.advance(1_000);
+    await operator.locks.forgetJob('report');
+    worker.locks.job('report', MINUTE);
+    await fleet.clock.advance(0);
     expect(await listKeys()).toEqual(['report']);
   });
 
