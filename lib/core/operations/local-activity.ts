@@ -146,10 +146,14 @@ export class LocalActivity {
   ): ReportedHolder {
     const [lease] = grant;
     const { settings, hold, revocationReason } = lease;
-    const waitsFor = [...new Set(grant.flatMap((member) => [...(awaitedKeys.get(member.call) ?? [])]))];
+    // This runs for every lock at every heartbeat, and a spread would be much slower.
+    const { mode, method, label, permits } = describeCall(settings);
     return {
       key: lease.storeKey,
-      ...describeCall(settings),
+      mode,
+      method,
+      label,
+      permits,
       count: grant.length,
       since: toBackendTime(lease.grantedAt),
       id: this.#getGrantId(lease.grant),
@@ -157,7 +161,7 @@ export class LocalActivity {
       block: [String(hold.first), hold.count],
       leaseMs: Math.ceil(lease.lengthMs),
       role: settings.role,
-      waitsFor: waitsFor.length > 0 ? waitsFor.slice(0, MAX_AWAITED_KEYS) : undefined,
+      waitsFor: getWaitsFor(grant, awaitedKeys),
       call,
       revoke: revocationReason,
       endsAt: revocationReason === undefined ? undefined : toBackendTime(lease.heldUntil),
@@ -194,6 +198,13 @@ function findAwaitedKeys(waits: readonly Wait[]): AwaitedKeys {
   }
 
   return awaitedKeys;
+}
+
+function getWaitsFor(grant: Grant, awaitedKeys: AwaitedKeys): string[] | undefined {
+  if (!grant.some(({ call }) => awaitedKeys.has(call))) return undefined;
+
+  const keys = new Set(grant.flatMap(({ call }) => [...(awaitedKeys.get(call) ?? [])]));
+  return [...keys].slice(0, MAX_AWAITED_KEYS);
 }
 
 function describeCall({ mode, method, label, permits }: Settings): Omit<ReportedWait, 'key' | 'count' | 'since'> {

@@ -114,7 +114,9 @@ describe.each(Object.entries(CONTENDED_BACKENDS))('inspection and revoking on %s
     );
 
     const results = await Promise.all(
-      leases.map(({ token }, index) => operators[index % 4]!.revoke(`busy:${String(index)}`, { token, reason: 'stuck' })),
+      leases.map(({ token }, index) =>
+        operators[index % 4]!.revoke(`busy:${String(index)}`, { token, reason: 'stuck' }),
+      ),
     );
     expect(new Set(results.map(({ outcome }) => outcome))).toEqual(new Set(['revoked']));
     expect(new Set(leases.map(({ state }) => state))).toEqual(new Set(['lost']));

@@ -5,14 +5,20 @@
 
 import { LockBackendError } from '../../contract/errors.js';
 import type { Clock } from '../../time/clock.js';
-import { sleep } from '../../time/retry.js';
+import { exponentialDelay, jittered, sleep } from '../../time/retry.js';
 import { toAsciiJson } from '../../util/record-text.js';
-import { getRecordTtlMs, type HeartbeatRecord, type RevokeCommand, SILENT_AFTER_MS } from './heartbeat-record.js';
+import {
+  getRecordTtlMs,
+  HEARTBEAT_INTERVAL_MS,
+  type HeartbeatRecord,
+  type RevokeCommand,
+  SILENT_AFTER_MS,
+} from './heartbeat-record.js';
 import type { HeartbeatSlots, StoredHeartbeat } from './heartbeat-slots.js';
 import { addCommand, addShortenedCommand, getCommands, isRevoked } from './revoke-command.js';
 
-/** The longest pause after a conflict, or while the slot is full. */
-const MAX_RETRY_DELAY_MS = 100;
+/** The pauses after a conflict, or while the slot is full. They grow, because many processes may compete for the slot. */
+const RETRY_DELAY_MS = { first: 50, max: 2_000 };
 /** The holder changes its slot once per heartbeat, so more conflicts mean that a round trip takes about that long. */
 const MAX_CONFLICTS = 10;
 
@@ -45,6 +51,7 @@ export class CommandSender {
   async #sendAll(): Promise<void> {
     this.#isSending = true;
     let conflicts = 0;
+    let retries = 0;
 
     try {
       while (this.#requests.size > 0) {
@@ -55,13 +62,15 @@ export class CommandSender {
 
         if (await this.#write(heartbeat, unsent)) {
           conflicts = 0;
+          retries = 0;
           continue;
         }
 
         // While other commands get through, the slot is only busy.
         conflicts = getCommands(heartbeat.record).length > 0 ? 0 : conflicts + 1;
         if (conflicts >= MAX_CONFLICTS) throw createConflictError();
-        await sleep(Math.random() * MAX_RETRY_DELAY_MS, { clock: this.clock, keepAlive: true });
+        const delayMs = exponentialDelay(retries++, RETRY_DELAY_MS.first, RETRY_DELAY_MS.max);
+        await sleep(jittered(delayMs), { clock: this.clock, keepAlive: true });
       }
     } catch (error) {
       for (const request of this.#requests) request.reject(error);
@@ -87,6 +96,10 @@ export class CommandSender {
   /** Writes as many commands as fit. Returns `false` after a conflict, or if the holder must read others first. */
   async #write({ text, record: stored, readAt }: StoredHeartbeat, requests: readonly Request[]): Promise<boolean> {
     const isSilent = readAt - stored.at > SILENT_AFTER_MS;
+    // A stream of commands would make every heartbeat conflict, so that none is confirmed.
+    const isHeartbeatDue = !isSilent && readAt - stored.at > HEARTBEAT_INTERVAL_MS;
+    if (isHeartbeatDue && getCommands(stored).length > 0) return false;
+
     const added: Request[] = [];
     let record = stored;
 

@@ -133,8 +133,7 @@ export class HeartbeatWriter {
 
   /** Returns the record for the slot. The slot is written even if a page fails, because it receives the commands. */
   async #writePagesIfNeeded(full: HeartbeatRecord): Promise<{ record: HeartbeatRecord; error?: unknown }> {
-    const maxLength = this.source.getMaxLength();
-    const record = fitRecord(full, maxLength);
+    const record = fitRecord(full, this.source.getMaxLength());
 
     if (record.omitted === 0) {
       this.pages.reset();
@@ -142,7 +141,8 @@ export class HeartbeatWriter {
     }
 
     const { summary, error } = await this.pages.update(full);
-    return { record: fitRecord({ ...full, pages: summary }, maxLength), error };
+    // The summary takes its room from the reserve for commands, so it hides no entry from version 1.10.0.
+    return { record: { ...record, pages: summary }, error };
   }
 
   #createRecord(): HeartbeatRecord {

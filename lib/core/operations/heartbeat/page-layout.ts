@@ -24,9 +24,12 @@ export class PageLayout {
   #pages: readonly PageContent[] = [];
 
   /** Returns the pages for the current activity. */
-  update(activity: Activity, maxLength: number): readonly PageContent[] {
+  update({ holders, waits }: Activity, maxLength: number): readonly PageContent[] {
+    const entries = [...holders, ...waits];
+    if (entries.length === this.#entries.size && entries.every((entry) => this.#findSame(entry))) return this.#pages;
+
     const capacity = maxLength - MAX_PAGE_OVERHEAD;
-    const unplaced = this.#encode(activity, capacity);
+    const unplaced = this.#encode(entries, capacity);
     const pages = this.#pages.map((page) => keepItems(page, unplaced, capacity));
 
     for (let index = 0; unplaced.size > 0; index++) {
@@ -38,20 +41,23 @@ export class PageLayout {
   }
 
   /** Returns all items. An entry that has not changed keeps its item objects. */
-  #encode({ holders, waits }: Activity, capacity: number): Map<string, PageItem> {
+  #encode(current: readonly Entry[], capacity: number): Map<string, PageItem> {
     const entries = new Map<string, EncodedEntry>();
     const items = new Map<string, PageItem>();
 
-    for (const entry of [...holders, ...waits]) {
-      const id = getEntryId(entry);
-      const known = this.#entries.get(id);
-      const encoded = known && isSame(known.entry, entry) ? known : { entry, items: toPageItems(entry, capacity) };
-      entries.set(id, encoded);
+    for (const entry of current) {
+      const encoded = this.#findSame(entry) ?? { entry, items: toPageItems(entry, capacity) };
+      entries.set(getEntryId(entry), encoded);
       for (const item of encoded.items) items.set(item.id, item);
     }
 
     this.#entries = entries;
     return items;
+  }
+
+  #findSame(entry: Entry): EncodedEntry | undefined {
+    const known = this.#entries.get(getEntryId(entry));
+    return known && isSame(known.entry, entry) ? known : undefined;
   }
 }
 

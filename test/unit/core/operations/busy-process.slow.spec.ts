@@ -1,6 +1,6 @@
 // A process with more locks than its heartbeat slot can list.
-import { type CallOptions, every, type Lease } from '../../../../lib/core/index.js';
-import { delayReply, type Fault, fails } from '../../../support/core/faulty-backend.js';
+import { type CallOptions, every, type Lease, type RevokeResult } from '../../../../lib/core/index.js';
+import { delayReply, delayRequest, type Fault, fails } from '../../../support/core/faulty-backend.js';
 import { gate, watch } from '../../../support/core/fixture.js';
 import { Fleet, type Process, VISIBLE_MS } from './fleet.js';
 
@@ -257,6 +257,20 @@ describe('a busy process', () => {
     await fleet.clock.advance(VISIBLE_MS);
     await revokeAll(leases.slice(-200), keys.slice(-200), 'stuck', [operator]);
     expect(countRequests(operator)).toBeLessThan(10 * getPageKeys().length);
+  });
+
+  test('gets its heartbeats through while many processes keep sending commands', async () => {
+    await fleet.clock.advance(VISIBLE_MS);
+    holder.backend.always.replaceMark = delayRequest(150);
+    const results: Promise<RevokeResult>[] = [];
+
+    for (const [index, { token }] of leases.slice(0, 40).entries()) {
+      results.push([other, operator][index % 2]!.locks.revoke(keys[index]!, { token, reason: 'stuck' }));
+      await fleet.clock.advance(100);
+    }
+
+    const outcomes = (await fleet.finish(Promise.all(results))).map(({ outcome }) => outcome);
+    expect(new Set(outcomes)).toEqual(new Set(['revoked']));
   });
 
   test('gets a command again that the backend has lost', async () => {
