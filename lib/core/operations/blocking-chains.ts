@@ -104,9 +104,19 @@ function findStuckKeys(locks: Locks): Set<string> {
       ? unknownHolders === 0 && holders.every(isHolderStuck)
       : holders.some(isHolderStuck);
 
-  for (let size = Infinity; stuck.size < size;) {
-    size = stuck.size;
-    for (const lock of locks.values()) if (!isKeyStuck(lock)) stuck.delete(lock.key);
+  const blockedBy = new Map([...locks.keys()].map((key) => [key, [] as LockInfo[]]));
+
+  for (const lock of locks.values()) {
+    for (const key of lock.holders.flatMap(({ waitsFor }) => waitsFor)) blockedBy.get(key)?.push(lock);
+  }
+
+  const pending = [...locks.values()];
+
+  // The loop also visits the locks that it adds.
+  for (const lock of pending) {
+    if (!stuck.has(lock.key) || isKeyStuck(lock)) continue;
+    stuck.delete(lock.key);
+    for (const blocked of blockedBy.get(lock.key) ?? []) pending.push(blocked);
   }
 
   return stuck;
