@@ -26,7 +26,7 @@ export interface LockDashboardSettings {
   readonly allowRevoke?: boolean | undefined;
   /** Whether to show the keys of all namespaces instead of only the `namespace` of LockModule. Default: `false`. */
   readonly allNamespaces?: boolean | undefined;
-  /** The maximum number of keys to show, from 1 to 10,000. Keys with waiters come first. Default: 1,000. */
+  /** How many keys to show, from 1 to 10,000. Jobs, leaders and keys with waiters are always shown. Default: 1,000. */
   readonly limit?: number | undefined;
 }
 

@@ -1,12 +1,16 @@
-import { VersioningType } from '@nestjs/common';
-import { detached, Locker, memory } from 'nestjs-locked';
+import { Module, VersioningType } from '@nestjs/common';
+import { Interval, ScheduleModule } from '@nestjs/schedule';
+import { detached, Locked, Locker, LockModule, memory } from 'nestjs-locked';
+import { LockDashboardModule } from 'nestjs-locked/dashboard';
+import { serializeJobRecord } from '../../../../lib/core/recipes/once/job-record.js';
 import { allowWarnings } from '../../../support/allow-warnings.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
-import { PLATFORMS, startDashboard } from './dashboard.fixture.js';
+import { ALLOW_ALL, PLATFORMS, startDashboard } from './dashboard.fixture.js';
 import {
   expectNoOverflow,
   getBrowser,
   getFocusedName,
+  getJobStates,
   getKeys,
   getSection,
   newPage,
@@ -151,6 +155,33 @@ describe('with a real backend, the page', () => {
     await page.reload();
     await page.getByText('books').waitFor();
     expect(await getKeys(page)).toEqual(['books']);
+  });
+
+  it('shows an @Interval job as scheduled between its tick and the timer of its process', async () => {
+    class PollJob {
+      @Interval(3_600_000)
+      @Locked('poll', { once: 'tick' })
+      async run(): Promise<void> {}
+    }
+
+    @Module({ imports: [ScheduleModule.forRoot()], providers: [PollJob] })
+    class PollModule {}
+
+    const backend = memory();
+    const { url, locks } = await startDashboard({
+      imports: [PollModule, LockModule.forRoot({ backend }), LockDashboardModule.forRoot({ guards: [ALLOW_ALL] })],
+    });
+    await pollUntil('the job has started', async () => (await locks.jobs())[0]?.intervalMs !== undefined);
+    const tick = Date.now() - 1_800_000;
+    const { text } = await backend.marks!.read('poll');
+    await backend.marks!.replace('poll', text, serializeJobRecord({ settled: tick - 3_600_000, next: tick }));
+    const page = await newPage();
+
+    await page.goto(`${url}/locks`);
+
+    await getSection(page, 'Jobs').getByText('PollJob.run').waitFor();
+    expect(await getJobStates(page)).toEqual({ poll: 'Scheduled' });
+    expect((await locks.jobStatus('poll')).overdueMs).toBeGreaterThan(60_000);
   });
 
   it('cannot be framed or used by a page of another origin', async () => {
