@@ -1,3 +1,4 @@
+import { jest } from '@jest/globals';
 import { type CallOptions, detached, type Locker, LockUsageError } from '../../../lib/core/index.js';
 import { failure, NO_LEAKS, Fixture, watch } from '../../support/core/fixture.js';
 
@@ -124,6 +125,39 @@ describe('lock order check', () => {
     for (let i = 0; i < 5_000; i++) await nest(locker, ['c', String(i)]);
     await nest(locker, ['b', 'a']);
     expect(await failure(nest(locker, ['4999', 'c']))).toMatchObject({ code: 'LOCK_USAGE' });
+  });
+
+  test('remembers the later calls of a holder after it has dropped the earlier ones', async () => {
+    await locker.using('holder', async () => {
+      for (let i = 0; i < 2_500; i++) await nest(locker, [String(i)]);
+    });
+    await nest(locker, ['0', 'holder']);
+    expect(await failure(nest(locker, ['2499', 'holder']))).toMatchObject({ code: 'LOCK_USAGE' });
+  });
+
+  test('stops counting an outer lock that is released between two nested calls', async () => {
+    await locker.using('outer', (outer) =>
+      locker.using('middle', async () => {
+        await nest(locker, ['before']);
+        await outer.release();
+        await nest(locker, ['after']);
+      }),
+    );
+    await nest(locker, ['after', 'outer']);
+    expect(await failure(nest(locker, ['before', 'outer']))).toMatchObject({ code: 'LOCK_USAGE' });
+  });
+
+  test('records as much for a new key at level 50 as at level 3', async () => {
+    const countAt = async (level: number, prefix: string): Promise<number> => {
+      if (level > 1) return await locker.using(`${prefix}:${String(level)}`, () => countAt(level - 1, prefix));
+      const set = jest.spyOn(Map.prototype, 'set');
+      await nest(locker, [prefix]);
+      const count = set.mock.calls.length;
+      set.mockRestore();
+      return count;
+    };
+
+    expect(await countAt(50, 'deep')).toBe(await countAt(3, 'shallow'));
   });
 
   describe('is enabled', () => {
