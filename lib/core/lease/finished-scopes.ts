@@ -27,22 +27,25 @@ import type { InternalLease } from './internal-lease.js';
 interface Scope {
   leases: readonly InternalLease[];
   outer: this | undefined;
+  /** How many more levels of calls leave the list from this scope on as it is. */
+  levelsUntilSweep: number;
 }
+
+/** A list is shortened by every call, or, in a deep recursion, so rarely that a level looks at about this many scopes. */
+const SCOPES_PER_LEVEL = 16;
 
 /** The key and the settings of a call that is starting. */
 type StartingCall = Pick<InternalLease, 'storeKey' | 'settings'>;
 
 /**
- * Removes the scopes of finished calls from a list, and returns its new head.
+ * Links the scope of a starting call to a list, and removes the scopes of finished calls from that list.
  *
  * @param isFollowUpOf whether the call is a follow-up of a scope, such as a callback of `afterCommit()`. A follow-up does
  * not rely on that scope's leases, so it need not throw if they are abandoned
  */
-export function dropFinishedScopes<S extends Scope>(
-  head: S,
-  call: StartingCall | undefined,
-  isFollowUpOf: (scope: S) => boolean,
-): S | undefined {
+export function linkScope<S extends Scope>(starting: S, head: S, isFollowUpOf: (scope: S) => boolean): void {
+  const [call] = starting.leases;
+
   // Step 1: find the scope to which the new call links. Only this call uses that link, so a follow-up may also skip
   // abandoned scopes here.
   let first = skipFinished(head, call);
@@ -51,13 +54,23 @@ export function dropFinishedScopes<S extends Scope>(
     first = skipFinished(first.outer, call);
   }
 
-  // Step 2: shorten the rest of the list in place. Other async contexts share these links, including the promises of an
-  // abandoned Observable, so even a follow-up must leave abandoned scopes in place.
-  for (let scope = first; scope; scope = scope.outer) {
-    scope.outer = skipFinished(scope.outer, call);
+  starting.outer = first;
+
+  if (first?.levelsUntilSweep) {
+    starting.levelsUntilSweep = first.levelsUntilSweep - 1;
+    return;
   }
 
-  return first;
+  // Step 2: shorten the rest of the list in place. Other async contexts share these links, including the promises of an
+  // abandoned Observable, so even a follow-up must leave abandoned scopes in place.
+  let length = 0;
+
+  for (let scope = first; scope; scope = scope.outer) {
+    scope.outer = skipFinished(scope.outer, call);
+    length++;
+  }
+
+  starting.levelsUntilSweep = Math.floor(length / SCOPES_PER_LEVEL);
 }
 
 /** Returns the first scope, from `innermost` on, that is still running or is abandoned. */

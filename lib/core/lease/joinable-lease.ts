@@ -1,12 +1,12 @@
 import { isAwaitedBy } from '../async-context/async-trace.js';
 import type { InternalLease } from './internal-lease.js';
 import { isKept } from './kept-scopes.js';
-import { hasLease, isSubscriberOf, type LeaseScope, searchHeld, searchInherited } from './lease-scope.js';
+import { hasHeldKey, hasLease, isSubscriberOf, type LeaseScope, searchHeld, searchInherited } from './lease-scope.js';
 import { findByKey } from './lease-set.js';
 
 /** Finds a live lease on this key and Locker that the current async context holds and a reentrant call may join. */
 export function findJoinableLease(locker: object, storeKey: string): InternalLease | undefined {
-  return searchHeld((scope) => getJoinable(scope, locker, storeKey));
+  return hasHeldKey(storeKey) ? searchHeld((scope) => getJoinable(scope, locker, storeKey)) : undefined;
 }
 
 /** Like {@link findJoinableLease}, for the leases that the current async context has inherited. */

@@ -8,7 +8,7 @@ import timers from 'node:timers';
 import type { Settings } from '../contract/options.js';
 import { findInheritedLease, findJoinableLease, mayJoin } from './joinable-lease.js';
 import { isAbandonedFor } from './finished-scopes.js';
-import { isFollowUpOf, searchHeld, searchScopes } from './lease-scope.js';
+import { hasHeldKey, isFollowUpOf, searchHeld, searchScopes } from './lease-scope.js';
 import type { HolderState, InternalLease } from './internal-lease.js';
 import type { Lease } from './lease.js';
 import { findByKey, type LeaseSet } from './lease-set.js';
@@ -19,6 +19,7 @@ const { setImmediate } = timers;
 /** Finds the loss that keeps a call with these settings from joining a lease on this key. */
 export function findLostLease(locker: object, storeKey: string, settings: Settings): InternalLease | undefined {
   const { reentrant } = settings;
+  if (reentrant === undefined && !hasHeldKey(storeKey)) return undefined;
   if (reentrant === false) return undefined;
   const lost = (reentrant ? searchScopes : searchHeld)((scope) => {
     const lease = scope.locker === locker ? findByKey(scope.leases, 'storeKey', storeKey) : undefined;

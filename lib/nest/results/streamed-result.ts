@@ -1,5 +1,6 @@
 // Finds out when a stream or generator from a locked method has ended, and ends it early if its lease or client is gone.
 
+import { setMaxListeners } from 'node:events';
 import { finished, type Readable } from 'node:stream';
 import { captureContext } from '../../core/async-context/root-context.js';
 import { LockLostError } from '../../core/contract/errors.js';
@@ -97,7 +98,11 @@ function onAbort(signal: AbortSignal, listener: (reason: Error) => void): () => 
   };
 
   if (signal.aborted) aborted();
-  else signal.addEventListener('abort', aborted);
+  else {
+    // All reentrant calls share the signal of the outermost lease.
+    setMaxListeners(0, signal);
+    signal.addEventListener('abort', aborted);
+  }
 
   return () => {
     signal.removeEventListener('abort', aborted);

@@ -69,6 +69,38 @@ describe('a call with many keys', () => {
   });
 });
 
+describe('nested calls with `checkOrder`', () => {
+  let results: Record<string, [number, number]>;
+  beforeAll(async () => {
+    results = await measure('nested.child.mjs');
+  }, 300_000);
+
+  it.each([
+    'holders that share an inner key',
+    'holders that share a key between two of their own',
+    'key lists that share their first key',
+    'a value that passes through levels of Observables',
+  ])('need about the same work per call with ten times the calls: %s', (name) => {
+    const [few, many] = results[name]!;
+    expect(few).toBeGreaterThan(0);
+    expect(many / few).toBeLessThan(1.2);
+  });
+
+  it.each([
+    ['levels on one key', 5],
+    ['levels on new keys', 20],
+  ])('need few steps for each enclosing call: %s', (name, steps) => {
+    const [few, many] = results[name]!;
+    // The average call has 135 more enclosing calls.
+    expect((many - few) / 135).toBeLessThan(steps);
+  });
+
+  it('look at the enclosing calls, but not at each pair of them, when a subscriber leaves', () => {
+    const [few, many] = results['a subscriber that leaves levels of Observables']!;
+    expect(many / few).toBeLessThan(10);
+  });
+});
+
 describe('the waiters of a method with `batch`', () => {
   let results: Record<string, Record<'operations' | 'bytes' | 'retainedBytes' | 'runs', number>[]>;
   beforeAll(async () => {

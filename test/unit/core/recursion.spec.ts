@@ -3,7 +3,7 @@ import { jest } from '@jest/globals';
 import { startLingering, waitForNestedLingering } from '../../../lib/core/call/lingering-leases.js';
 import { HeldLease } from '../../../lib/core/lease/held-lease.js';
 import type { InternalLease } from '../../../lib/core/lease/internal-lease.js';
-import { getLeaseScope, listLeases } from '../../../lib/core/lease/lease-scope.js';
+import { getLeaseScope, listLeases, listScopes } from '../../../lib/core/lease/lease-scope.js';
 import { joinLease } from '../../../lib/core/lease/reentrant-lease.js';
 import { failure, Fixture, gate, NO_LEAKS, watch } from '../../support/core/fixture.js';
 
@@ -87,6 +87,26 @@ describe('a recursion on one key', () => {
       expect(ownWait).toBeUndefined();
       expect(isNestedIn.mock.calls.length).toBe(0);
     });
+  });
+
+  it('forgets the finished calls of a chain that runs below many levels', async () => {
+    const { locker } = fixture;
+    const length = await descend(
+      40,
+      () =>
+        new Promise<number>((resolve) => {
+          // Each call ends after the next one has started.
+          const run = (id: number, onStarted: () => void): void =>
+            void locker.using(`page:${String(id)}`, async () => {
+              onStarted();
+              if (id === 500) resolve(listScopes().length);
+              else await new Promise<void>((started) => run(id + 1, started));
+            });
+          run(0, () => undefined);
+        }),
+    );
+
+    expect(length).toBeLessThan(50);
   });
 
   it('still checks the order of a key that it adds to the one that it holds', async () => {
