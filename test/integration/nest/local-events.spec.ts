@@ -12,7 +12,15 @@ import {
 import { CqrsModule, EventBus, EventsHandler } from '@nestjs/cqrs';
 import { EventEmitter2, EventEmitterModule, OnEvent } from '@nestjs/event-emitter';
 import { Test } from '@nestjs/testing';
-import { detached, LockBackendError, Locked, type LockModuleOptions, LockService, memory } from 'nestjs-locked';
+import {
+  detached,
+  LockBackendError,
+  lockChannels,
+  Locked,
+  type LockModuleOptions,
+  LockService,
+  memory,
+} from 'nestjs-locked';
 import { type FakeLocks, provideFakeLocks } from 'nestjs-locked/testing';
 import { Gate } from '../../support/gate.js';
 import { boot, getResultOrCode, until } from '../../support/nest/application.js';
@@ -75,6 +83,12 @@ class Listener {
     await handle(event);
   }
 
+  @OnEvent('ordered')
+  @Locked(({ id }: Sold) => [`order:${String(id)}`, 'stock'])
+  async onOrdered(event: Sold): Promise<void> {
+    await handle(event);
+  }
+
   @OnEvent('forwarded')
   async forward(event: Sold): Promise<unknown> {
     return await getResultOrCode(() => this.onSold(event));
@@ -124,6 +138,22 @@ afterEach(async () => {
   await app.close();
   jest.restoreAllMocks();
 });
+
+it('events with different lists of keys wait for a common key without retries, and leave its quota to others', async () => {
+  await start();
+  const refusals: string[] = [];
+  const onRefused = ({ code }: { code: string }): void => void refusals.push(code);
+  const lease = await locks().acquire('stock');
+  lockChannels.refused.subscribe(onRefused);
+
+  for (const id of range(1_100)) emitter().emit('ordered', new Sold(id));
+  await outlastWait();
+  await lease.release();
+  await until(() => handled.length + errors.length >= 1_100);
+  lockChannels.refused.unsubscribe(onRefused);
+
+  expect([refusals, errors]).toEqual([['LOCK_TIMEOUT'], []]);
+}, 60_000);
 
 describe.each<[string, (event: Sold) => unknown]>([
   ['emit()', (event) => emitter().emit('sold', event)],
