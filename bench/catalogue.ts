@@ -1,4 +1,5 @@
 import { crowd } from './crowd/crowd.bench.js';
+import { growth } from './growth/growth.bench.js';
 import { loadBenchmarks } from './load/load.bench.js';
 import { lockedRoute } from './locked-route/locked-route.bench.js';
 import { redisMigration } from './migration/migration.bench.js';
@@ -42,6 +43,7 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   ...rushBenchmarks(),
   'postgres-crowd': crowd('postgres'),
   'mariadb-crowd': crowd('mariadb'),
+  growth: growth(),
   redisson,
   curator,
 };

@@ -3,6 +3,12 @@ import { getChildFolder, receive, stopChild } from '../support/child.js';
 import { sendRequests } from './requests.js';
 
 export const WARM_UP_REQUESTS = 10_000;
+/**
+ * V8 decides early whether to allocate the objects of a code site directly in the old generation, and then keeps that
+ * decision. An empty route therefore has one of two levels of cost in each process, with or without this package. That
+ * difference is larger than the one to be measured.
+ */
+export const ROUTE_PROCESS = { execArgv: ['--no-allocation-site-pretenuring'] };
 /** These requests precede each measurement, because the process has been idle. */
 const LEAD_REQUESTS = 500;
 

@@ -1,4 +1,4 @@
-import { Applications, WARM_UP_REQUESTS } from '../http/applications.js';
+import { Applications, ROUTE_PROCESS, WARM_UP_REQUESTS } from '../http/applications.js';
 import { CONNECTIONS } from '../http/requests.js';
 import { withRedis } from '../redis/with-redis.js';
 import type { Benchmark, Measure } from '../support/benchmark.js';
@@ -13,7 +13,7 @@ export function lockedRoute(): Benchmark {
   const createCase =
     (lock: RouteLock): Measure =>
     async ({ ms }) => {
-      const start = () => startChild('locked-route/route.work', serveLockedRoute, { lock, redisUrl });
+      const start = () => startChild('locked-route/route.work', serveLockedRoute, { lock, redisUrl }, ROUTE_PROCESS);
       return { [ROUTE_METRIC]: await applications.measureCpu(lock, start, ms) };
     };
   return {

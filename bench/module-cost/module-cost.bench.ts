@@ -1,4 +1,4 @@
-import { Applications, WARM_UP_REQUESTS } from '../http/applications.js';
+import { Applications, ROUTE_PROCESS, WARM_UP_REQUESTS } from '../http/applications.js';
 import { CONNECTIONS } from '../http/requests.js';
 import { withRedis } from '../redis/with-redis.js';
 import type { Benchmark, Measure, Metrics } from '../support/benchmark.js';
@@ -28,7 +28,8 @@ export function moduleCost(): Benchmark {
   const createCase =
     (options: Omit<RouteOptions, 'redisUrl'>): Measure =>
     async ({ ms }) => {
-      const start = () => startChild('module-cost/route.work', serveEmptyRoute, { ...options, redisUrl });
+      const start = () =>
+        startChild('module-cost/route.work', serveEmptyRoute, { ...options, redisUrl }, ROUTE_PROCESS);
       const cpu = { [COST_METRICS.cpu]: await applications.measureCpu(JSON.stringify(options), start, ms) };
       // An interceptor does not change the imports.
       return options.hasInterceptor ? cpu : { ...cpu, ...(await measureMedianImports(options.hasModule)) };

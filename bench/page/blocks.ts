@@ -3,6 +3,7 @@ import { getMedian, getRatio, LOCKED } from './comparisons.js';
 import { renderCrowdBlocks } from './crowd-blocks.js';
 import { formatEffect } from './effect.js';
 import { renderFencedBlocks } from './fenced-blocks.js';
+import { renderGrowth } from './growth-block.js';
 import { renderHeadline } from './headline.js';
 import { renderHeldKeys } from './held-keys-block.js';
 import { renderWaits } from './load-blocks.js';
@@ -58,6 +59,7 @@ export function renderBlocks(): Record<string, string> {
     waits: renderWaits(),
     throughput: renderThroughput(),
     'held-keys': renderHeldKeys(),
+    growth: renderGrowth(),
     environment: renderEnvironment(),
     figures: renderHeadline(),
   };

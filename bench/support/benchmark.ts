@@ -1,3 +1,5 @@
+import type { Samples } from './samples.js';
+
 /** The results of one case in one round, by column name. Cases are compared by the first metric. */
 export type Metrics = Readonly<Record<string, number>>;
 
@@ -27,4 +29,6 @@ export interface Benchmark {
   readonly ownCases?: readonly string[];
   /** The cases by row label. The first is the baseline with which the others are compared. */
   readonly cases: Readonly<Record<string, Measure | Variants>>;
+  /** Returns a text to print below the table. */
+  readonly conclude?: (rows: readonly Samples[]) => string;
 }

@@ -1,4 +1,4 @@
-import { type ChildProcess, fork } from 'node:child_process';
+import { type ChildProcess, fork, type ForkOptions } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -44,7 +44,15 @@ export async function runInChild<Input, Output>(
   input: Input,
   barrier?: StartBarrier,
 ): Promise<Output> {
-  const child = startChild(module, work, input);
+  return await waitForOutput(startChild(module, work, input), `${module}.${work.name}`, barrier);
+}
+
+/** Waits for the result of a process from {@link startChild}, and ends the process. */
+export async function waitForOutput<Output>(
+  child: ChildProcess,
+  name: string,
+  barrier?: StartBarrier,
+): Promise<Output> {
   const result = new Promise<Output>((resolve, reject) => {
     child.on('message', (message: Message<Output>) => {
       if ('ready' in message) {
@@ -59,7 +67,7 @@ export async function runInChild<Input, Output>(
     barrier?.failed.addEventListener('abort', () => child.kill());
     child.once('exit', (code) => {
       if (code !== 0) barrier?.fail();
-      reject(new Error(`${module}.${work.name} exited with code ${String(code)} before it returned a result.`));
+      reject(new Error(`${name} exited with code ${String(code)} before it returned a result.`));
     });
   });
   try {
@@ -72,17 +80,17 @@ export async function runInChild<Input, Output>(
 /**
  * Like {@link runInChild}, but returns the process. The caller handles its messages and must end it.
  *
- * @param execPath the executable of Node
+ * @param node the executable of Node, and its flags
  */
 export function startChild<Input>(
   module: string,
   work: Work<Input, unknown>,
   input: Input,
-  execPath = process.execPath,
+  node: Pick<ForkOptions, 'execPath' | 'execArgv'> = {},
 ): ChildProcess {
   const entry = join(getChildFolder(), 'support/child.entry.js');
   // Results can contain typed arrays, which need the advanced serialisation.
-  return fork(entry, [module, work.name, JSON.stringify(input)], { serialization: 'advanced', execPath });
+  return fork(entry, [module, work.name, JSON.stringify(input)], { serialization: 'advanced', ...node });
 }
 
 /** Waits for the next message of a process from {@link startChild}. */

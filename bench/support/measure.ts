@@ -24,8 +24,9 @@ export async function measureCases(bench: Benchmark, { rounds, scale, only }: Me
     throw new Error(`No case matches "${only}". Choose from: ${Object.keys(bench.cases).join(', ')}.`);
   const runRounds = async (): Promise<void> => {
     for (let round = 1; round <= rounds; round++) {
-      for (const { row, measure, metrics } of rows) {
-        process.stderr.write(`  round ${String(round)}/${String(rounds)}: ${getLabel(row)} …\n`);
+      for (const [index, { row, measure, metrics }] of rows.entries()) {
+        const position = `round ${String(round)}/${String(rounds)}, case ${String(index + 1)}/${String(rows.length)}`;
+        process.stderr.write(`  ${position}: ${getLabel(row)} …\n`);
         const results = Object.entries(await measure(scale));
         const rounded = results.map(([name, value]) => [name, Number(value.toPrecision(4))] as const);
         for (const [name, value] of rounded) (metrics[name] ??= []).push(value);

@@ -19,7 +19,8 @@ import { median } from './statistics.js';
  *
  * @param all whether to show all variants of each case instead of only the best
  */
-export function printSamples(rows: readonly Samples[], { better, hasIndependentCases }: Benchmark, all: boolean): void {
+export function printSamples(rows: readonly Samples[], bench: Benchmark, all: boolean): void {
+  const { better, hasIndependentCases, conclude } = bench;
   const best = selectBestVariants(rows, better);
   const baseline = hasIndependentCases ? undefined : best[0];
   const names = [...new Set(rows.flatMap(({ metrics }) => Object.keys(metrics)))];
@@ -37,4 +38,5 @@ export function printSamples(rows: readonly Samples[], { better, hasIndependentC
   }
   const legend = baseline ? ' Below each: its ratio to the first case, with the range of the rounds.' : '';
   console.log(`${table.toString()}\nMedians.${legend}`);
+  if (conclude) console.log(conclude(best));
 }

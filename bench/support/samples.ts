@@ -1,4 +1,3 @@
-import type { Benchmark } from './benchmark.js';
 import { median } from './statistics.js';
 
 /** The metric of the benchmarks that continue after a call has failed. */
@@ -46,7 +45,7 @@ export function getSpread(values: readonly number[]): Spread {
  * Selects a variant for each case: the one with the fewest failed calls, and then with the best median of the first
  * metric. Keeps the order of the cases.
  */
-export function selectBestVariants(rows: readonly Samples[], better: Benchmark['better']): Samples[] {
+export function selectBestVariants(rows: readonly Samples[], better: 'more' | 'less' | undefined): Samples[] {
   const score = (row: Samples): number =>
     (better === 'less' ? -1 : 1) * median(listValues(row, Object.keys(row.metrics)[0] ?? ''));
   const isBetter = (row: Samples, other: Samples): boolean =>

@@ -51,7 +51,7 @@ class Contest {
   }
 
   async #start(key: string, lock: ShopOptions['lock']): Promise<ChildProcess> {
-    const child = startChild('sql/cpu/cpu.work', serveBatches, { ...this.urls, lock }, this.node);
+    const child = startChild('sql/cpu/cpu.work', serveBatches, { ...this.urls, lock }, { execPath: this.node });
     this.#children.set(key, child);
     process.stderr.write(`    warming up process ${String(child.pid)} …\n`);
     await receive(child);

@@ -30,7 +30,7 @@ export async function openLockedShop({ url, redisUrl }: Urls, name: OwnContestan
     imports: [
       TypeOrmModule.forRoot({ ...getDataSourceOptions(url), name }),
       TypeOrmModule.forFeature([Item, Order], name),
-      LockModule.forRoot({ backend: redisUrl, strict: true }),
+      LockModule.forRoot({ backend: redisUrl }),
     ],
     providers: [ShopService],
   })
