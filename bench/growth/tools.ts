@@ -1,5 +1,5 @@
 import { setImmediate, setTimeout } from 'node:timers/promises';
-import type { Type } from '@nestjs/common';
+import { Injectable, type Type } from '@nestjs/common';
 
 export const noWork = (): undefined => undefined;
 
@@ -30,6 +30,7 @@ export async function waitUntil(isDone: () => boolean | Promise<boolean>): Promi
 
 /** Creates a provider with one decorated method for each key. */
 export function defineMethods(keys: readonly string[], decorate: (key: string) => unknown[]): Type {
+  @Injectable()
   class Service {}
 
   for (const [id, key] of keys.entries()) {

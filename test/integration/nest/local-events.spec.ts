@@ -1,4 +1,5 @@
 // The events of `@OnEvent` listeners and CQRS handlers wait for their lock, instead of being lost.
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { setImmediate } from 'node:timers/promises';
 import { jest } from '@jest/globals';
 import {
@@ -142,15 +143,15 @@ afterEach(async () => {
 it('events with different lists of keys wait for a common key without retries, and leave its quota to others', async () => {
   await start();
   const refusals: string[] = [];
-  const onRefused = ({ code }: { code: string }): void => void refusals.push(code);
+  const onRefused = (event: unknown): void => void refusals.push((event as { code: string }).code);
   const lease = await locks().acquire('stock');
-  lockChannels.refused.subscribe(onRefused);
+  subscribe(lockChannels.refused.name, onRefused);
 
   for (const id of range(1_100)) emitter().emit('ordered', new Sold(id));
   await outlastWait();
   await lease.release();
   await until(() => handled.length + errors.length >= 1_100);
-  lockChannels.refused.unsubscribe(onRefused);
+  unsubscribe(lockChannels.refused.name, onRefused);
 
   expect([refusals, errors]).toEqual([['LOCK_TIMEOUT'], []]);
 }, 60_000);
