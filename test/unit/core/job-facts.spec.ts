@@ -125,6 +125,9 @@ it('fits the longest facts into the shortest mark that a backend must store', ()
     {
       pause: { since: start, reason: 'ü'.repeat(200), until: start },
       timeZone: 'America/Argentina/ComodRivadavia',
+      zoneOffsets: [-39_600_000, -39_600_000],
+      missedUntil: start,
+      missedId: '01234567',
       intervalMs: 2 ** 31,
       run: origin,
       last: origin,
