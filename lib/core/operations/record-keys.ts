@@ -3,8 +3,6 @@
  * across namespaces. docs/internals/storage-formats.md specifies the records.
  */
 
-import { createHash } from 'node:crypto';
-
 const PREFIX = 'nestjs-locked#';
 
 /** Stores how many heartbeat slots are in use, so that a reader needs no scan. */
@@ -26,11 +24,6 @@ export function getPageKey(lockerId: string, page: number): string {
 
 export function getCatalogueKey(page: number): string {
   return `${PREFIX}jobs.${String(page)}`;
-}
-
-/** A job's key can have the maximum length, so the mark is named after its digest. */
-export function getJobFactsKey(storeKey: string): string {
-  return `${PREFIX}job.${createHash('sha256').update(storeKey).digest('hex')}`;
 }
 
 /** Whether the library itself uses this key. */

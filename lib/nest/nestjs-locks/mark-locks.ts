@@ -1,13 +1,8 @@
 import { parseDuration } from '../../core/contract/duration.js';
 import { toStoreKey } from '../../core/contract/key.js';
 import type { MarkStore } from '../../core/contract/marks.js';
-import {
-  type Decision,
-  getNextToken,
-  type GrantSnapshot,
-  GrantStore,
-  hash,
-} from '../../core/recipes/claims/grant-store.js';
+import { type Decision, getNextToken, type GrantSnapshot, GrantStore } from '../../core/recipes/claims/grant-store.js';
+import { hash } from '../../core/util/hash.js';
 import { updateOrCancel } from './update-or-cancel.js';
 
 /** The result of an acquire attempt, in the format that `@nestjs/locks` expects. */

@@ -1,7 +1,7 @@
 /* Operators who pause and resume a job from any process, and the checks of its facts. */
 import { isLockError, type Lease, systemClock } from '../../../lib/core/index.js';
 import type { HeldLease } from '../../../lib/core/lease/held-lease.js';
-import { getJobFactsKey } from '../../../lib/core/operations/record-keys.js';
+import { getJobFactsKey } from '../../../lib/core/contract/derived-key.js';
 import { getActivePause, type JobFacts, parseJobFacts } from '../../../lib/core/recipes/once/job-facts.js';
 import type { Checker } from './checker.js';
 import type { Fleet, Process } from './fleet.js';

@@ -6,7 +6,7 @@ import {
   type Locker,
   type TickEvent,
 } from '../../../lib/core/index.js';
-import { getJobFactsKey } from '../../../lib/core/operations/record-keys.js';
+import { getJobFactsKey } from '../../../lib/core/contract/derived-key.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
 import { fails, type FaultyBackend, never } from '../../support/core/faulty-backend.js';
 import { failure, Fixture, gate, watch } from '../../support/core/fixture.js';

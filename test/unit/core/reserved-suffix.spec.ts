@@ -45,7 +45,7 @@ describe('a key that ends with a suffix of this package', () => {
     expect(warnings).toEqual([expect.stringContaining('"doc#claim" ends with `#claim`')]);
   });
 
-  describe.each(['#claim', '#ticks', '#refresh'])('such as %s', (suffix) => {
+  describe.each(['#claim', '#ticks', '#job-facts', '#refresh'])('such as %s', (suffix) => {
     it.each<[string, (key: string) => Promise<unknown>]>([
       ['using()', (key) => locker.using(key, work)],
       ['a call with several keys', (key) => locker.using(['a', key], work)],

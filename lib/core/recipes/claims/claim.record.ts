@@ -1,19 +1,16 @@
 /* Maps the keys, owners and tokens of claims to their stored form, which docs/internals/storage-formats.md specifies. */
 
+import { toDerivedKey } from '../../contract/derived-key.js';
 import { LockKeyError } from '../../contract/errors.js';
-import { MAX_KEY_BYTES } from '../../contract/key.js';
 import type { Claim } from './claim.js';
-import { type Grant, hash } from './grant-store.js';
+import type { Grant } from './grant-store.js';
 
 /** Keeps the mark and the fence of a claim apart from those of a lease or a job on the same key. */
 const SUFFIX = '#claim';
 const MAX_OWNER_BYTES = 256;
 
-/** A key that is too long is hashed. Its namespace stays, because a backend's access rules can depend on it. */
 export function toClaimKey(fullKey: string): string {
-  if (Buffer.byteLength(fullKey + SUFFIX) <= MAX_KEY_BYTES) return fullKey + SUFFIX;
-  const [namespace = ''] = /^[\w.~-]{1,64}:/.exec(fullKey) ?? [];
-  return namespace + hash(fullKey) + SUFFIX;
+  return toDerivedKey(fullKey, SUFFIX);
 }
 
 export function isClaimKey(storeKey: string): boolean {

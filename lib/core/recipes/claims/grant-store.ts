@@ -1,4 +1,4 @@
-import { createHash, randomUUID } from 'node:crypto';
+import { randomUUID } from 'node:crypto';
 import { LockBackendError } from '../../contract/errors.js';
 import type { MarkStore } from '../../contract/marks.js';
 
@@ -98,11 +98,6 @@ export class GrantStore {
 /** Returns the fencing token for a new grant. */
 export function getNextToken({ lastToken, now }: GrantSnapshot): number {
   return Math.max(lastToken + 1, Math.floor(now * 1000));
-}
-
-/** Hashes the UTF-16 encoding, because UTF-8 would map different lone surrogates to the same bytes. */
-export function hash(text: string): string {
-  return createHash('sha256').update(text, 'utf16le').digest('base64url');
 }
 
 /** The UUID makes each text unique. The backend treats two writes with the same text as a retry of one write. */

@@ -1,7 +1,7 @@
 import type { BackendClient } from '../../backend/backend-client.js';
 import { LockBackendError } from '../../contract/errors.js';
 import { getMaxRecordLength } from '../../contract/marks.js';
-import { getJobFactsKey } from '../../operations/record-keys.js';
+import { getJobFactsKey } from '../../contract/derived-key.js';
 import { type JobFacts, parseJobFacts, serializeJobFacts } from './job-facts.js';
 
 /** The facts of a job as they were read from the backend. */

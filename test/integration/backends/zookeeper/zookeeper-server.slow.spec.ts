@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import client from 'node-zookeeper-client';
 import { openZookeeper } from '../../../../lib/backends/zookeeper/zookeeper.options.js';
 import type { LockBackend } from '../../../../lib/core/contract/backend.js';
-import { Locker } from '../../../../lib/core/index.js';
+import { every, Locker } from '../../../../lib/core/index.js';
 import { ZookeeperAdmin } from '../../../support/clients/zookeeper-admin.js';
 import { listenForWarnings } from '../../../support/core/fixture.js';
 import { ZookeeperFixture } from '../../../support/fixtures/zookeeper.fixture.js';
@@ -111,6 +111,13 @@ describe('zookeeper: znodes and sessions on the server', () => {
     const lease = await fixture.locker({ url: fixture.url.replace('?', `${chroot}?`), ...options }).acquire(key);
     expect(await fixture.admin.children(`${chroot}/${key}`)).toHaveLength(1);
     expect(await lease.release()).toEqual({ released: true });
+  });
+
+  it('runs a job although `pathOf` knows only the key of its lock', async () => {
+    const locker = fixture.locker({ url: fixture.url, pathOf: () => `/${key}` });
+    await locker.job(key, every(60_000)).ring(() => undefined);
+
+    expect((await locker.jobStatus(key)).lastRun).toMatchObject({ outcome: 'done', pid: process.pid });
   });
 
   it.each(['/', '', 'a', '/a/', '/a b'])('rejects the invalid lock path %j', async (path) => {

@@ -1,7 +1,7 @@
 import { jest } from '@jest/globals';
 import { Locker } from 'nestjs-locked';
 import { redis } from 'nestjs-locked/redis';
-import { getJobFactsKey } from '../../../../lib/core/operations/record-keys.js';
+import { getJobFactsKey } from '../../../../lib/core/contract/derived-key.js';
 import { Child } from '../../../support/processes/child.js';
 import { RedisKeyspace } from '../../../support/servers/redis-keyspace.js';
 import { type Server, startServer } from '../../../support/servers/start-server.js';
