@@ -8,8 +8,8 @@ import { MAX_PAGE_OVERHEAD, type PageItem, toPageItems } from './page-record.js'
 
 /** The part of a page that new entries leave free, so that the others can grow. */
 const GROWTH_RESERVE = 1 / 8;
-/** Times are converted with an estimate of the backend's clock. A smaller difference is not worth a write. */
-const TIME_TOLERANCE_MS = 250;
+/** Times depend on an estimate of the backend's clock, which a slow reply shifts. That must not rewrite every page. */
+const TIME_TOLERANCE_MS = 2_000;
 
 /** The items of one page, by their IDs. A page that changes is replaced with a new object. */
 export type PageContent = ReadonlyMap<string, PageItem>;

@@ -273,6 +273,14 @@ describe('a busy process', () => {
     expect(new Set(outcomes)).toEqual(new Set(['revoked']));
   });
 
+  test("does not rewrite its pages when a slow reply changes its estimate of the backend's clock", async () => {
+    holder.backend.next.readMark = [delayReply(1_500), delayReply(1_500)];
+    await fleet.clock.advance(6_000);
+    written.clear();
+    await fleet.clock.advance(10_000);
+    expect(getPageKeys()).toEqual([]);
+  });
+
   test('gets a command again that the backend has lost', async () => {
     await fleet.clock.advance(VISIBLE_MS);
     operator.backend.next.replaceMark = [() => Promise.resolve(true as never)];
