@@ -6,20 +6,17 @@ const NO_FACTS: RunFacts = {
   isRevoked: false,
   isLost: false,
   isStopped: false,
-  isSignalUsed: false,
+  mayHaveStoppedEarly: false,
 };
 
 /** The facts that are true, and the end of a scheduled run, of a forced run and of `once()`. */
 const CASES: [(keyof RunFacts)[], RunEnd, RunEnd, RunEnd][] = [
   [[], 'done', 'done', 'done'],
-  [['isSignalUsed'], 'done', 'done', 'done'],
   [['isLost'], 'done', 'done', 'done'],
-  [['isLost', 'isSignalUsed'], 'done', 'done', 'done'],
   [['isStopped'], 'done', 'done', 'done'],
-  [['isStopped', 'isSignalUsed'], 'interrupted', 'interrupted', 'done'],
-  [['isStopped', 'isSignalUsed', 'isLost'], 'interrupted', 'interrupted', 'done'],
+  [['isStopped', 'mayHaveStoppedEarly'], 'interrupted', 'interrupted', 'unfinished'],
+  [['isStopped', 'mayHaveStoppedEarly', 'isLost'], 'interrupted', 'interrupted', 'unfinished'],
   [['hasThrown'], 'failed', 'failed', 'unfinished'],
-  [['hasThrown', 'isSignalUsed'], 'failed', 'failed', 'unfinished'],
   [['hasThrown', 'isStopped'], 'interrupted', 'interrupted', 'unfinished'],
   [['hasThrown', 'isLost'], 'unfinished', 'interrupted', 'unfinished'],
   [['hasThrown', 'isLost', 'isStopped'], 'unfinished', 'interrupted', 'unfinished'],

@@ -100,7 +100,7 @@ it('does not warn about a call that does not wait, or about work that is done', 
 });
 
 describe('after pauseJob()', () => {
-  beforeEach(async () => void (await fake.locks.pauseJob(KEY, { reason: 'A migration' })));
+  beforeEach(() => fake.locks.pauseJob(KEY, { reason: 'A migration' }));
 
   it('a job returns without running, and runs once after resumeJob()', async () => {
     await settlement.settle();
