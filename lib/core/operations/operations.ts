@@ -56,7 +56,7 @@ export class Operations {
 
     let writer: HeartbeatWriter | undefined;
     if (heartbeat && client.backend.marks) {
-      writer = new HeartbeatWriter(slots, new PageWriter(client, clock), clock, {
+      writer = new HeartbeatWriter(slots, new PageWriter(client, clock, slots), clock, {
         lockerId,
         createRecord: (at) => local.createRecord(at, HEARTBEAT_INTERVAL_MS),
         getMaxLength: () => getMaxRecordLength(client.backend),

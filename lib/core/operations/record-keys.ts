@@ -18,8 +18,9 @@ export function getSlotKey(slot: number): string {
   return `${PREFIX}heartbeat.${String(slot)}`;
 }
 
-export function getPageKey(lockerId: string, page: number): string {
-  return `${PREFIX}page.${lockerId}.${String(page)}`;
+/** ZooKeeper never deletes a mark, so the name belongs to the slot, and its later owners reuse it. */
+export function getPageKey(slot: number, page: number): string {
+  return `${PREFIX}page.${String(slot)}.${String(page)}`;
 }
 
 export function getCatalogueKey(page: number): string {

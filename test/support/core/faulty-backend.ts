@@ -105,6 +105,7 @@ export class FaultyBackend implements LockBackend {
     const real = this.real.marks!;
     return {
       maxLength: real.maxLength ?? 1_000,
+      burstLimit: real.burstLimit,
       read: (key) => this.#execute(this.#record('readMark', key), () => real.read(key)),
       replace: (key, ...change) => this.#execute(this.#record('replaceMark', key), () => real.replace(key, ...change)),
     };

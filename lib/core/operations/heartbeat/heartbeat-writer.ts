@@ -64,11 +64,15 @@ export class HeartbeatWriter {
 
     for (let conflicts = 0; conflicts < MAX_CONFLICTS; conflicts++) {
       if (this.#slot === undefined || this.#text === undefined) {
-        await this.#claimSlot();
+        if (await this.#claimSlot()) continue;
         return;
       }
 
-      if (await this.#write(this.#slot, this.#text)) return;
+      const { record, error } = await this.#writePagesIfNeeded(this.#slot);
+      const isWritten = await this.#write(this.#slot, this.#text, record);
+      // If the slot fails too, the loop logs that instead.
+      if (error !== undefined) this.source.onPageFailure(error);
+      if (isWritten) return;
       await this.#readSlot();
     }
   }
@@ -95,10 +99,11 @@ export class HeartbeatWriter {
     if (own) this.source.revoke(getCommands(own.record));
   }
 
-  async #claimSlot(): Promise<void> {
+  /** @returns whether the Locker needs pages, which it may write only once it has the slot */
+  async #claimSlot(): Promise<boolean> {
     // An earlier claim may have succeeded although its reply was lost.
     await this.#readSlot();
-    if (this.#text !== undefined) return;
+    if (this.#text !== undefined) return false;
     // A record needs the backend's time.
     await this.#includeSlot(0);
     // If the claim is interrupted, the next heartbeat makes the slot visible.
@@ -106,9 +111,10 @@ export class HeartbeatWriter {
 
     for (const slot of this.slots.candidates()) {
       this.#slot = slot;
-      if (!(await this.#write(slot, undefined))) continue;
+      const record = fitRecord(this.#createRecord(), this.source.getMaxLength());
+      if (!(await this.#write(slot, undefined, record))) continue;
       await this.#includeSlot(slot);
-      return;
+      return record.omitted > 0;
     }
 
     throw new LockBackendError('No heartbeat slot is free, because too many processes use this backend.', {
@@ -116,8 +122,7 @@ export class HeartbeatWriter {
     });
   }
 
-  async #write(slot: number, expected: string | undefined): Promise<boolean> {
-    const { record, error } = await this.#writePagesIfNeeded(this.#createRecord());
+  async #write(slot: number, expected: string | undefined, record: HeartbeatRecord): Promise<boolean> {
     const hasEntries = record.holders.length + record.waits.length + record.omitted > 0;
     const text = toAsciiJson(record);
     // A write that fails may still have been applied.
@@ -127,12 +132,12 @@ export class HeartbeatWriter {
     this.#text = text;
     this.#sequence = record.sequence;
     this.#isReporting = hasEntries;
-    if (error !== undefined) this.source.onPageFailure(error);
     return true;
   }
 
   /** Returns the record for the slot. The slot is written even if a page fails, because it receives the commands. */
-  async #writePagesIfNeeded(full: HeartbeatRecord): Promise<{ record: HeartbeatRecord; error?: unknown }> {
+  async #writePagesIfNeeded(slot: number): Promise<{ record: HeartbeatRecord; error?: unknown }> {
+    const full = this.#createRecord();
     const record = fitRecord(full, this.source.getMaxLength());
 
     if (record.omitted === 0) {
@@ -140,7 +145,7 @@ export class HeartbeatWriter {
       return { record };
     }
 
-    const { summary, error } = await this.pages.update(full);
+    const { summary, error } = await this.pages.update(slot, full);
     // The summary takes its room from the reserve for commands, so it hides no entry from version 1.10.0.
     return { record: { ...record, pages: summary }, error };
   }

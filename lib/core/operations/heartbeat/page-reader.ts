@@ -2,7 +2,7 @@ import type { BackendClient } from '../../backend/backend-client.js';
 import { mapConcurrently } from '../../util/map-concurrently.js';
 import { getPageKey } from '../record-keys.js';
 import { type Entry, getEntryId, type HeartbeatRecord, isHolder, type ReportedHolder } from './heartbeat-record.js';
-import { READ_CONCURRENCY, type StoredHeartbeat } from './heartbeat-slots.js';
+import { getPageConcurrency, type StoredHeartbeat } from './heartbeat-slots.js';
 import { joinParts, parsePage, type StoredItem } from './page-record.js';
 
 /** Returns the heartbeats with the entries of their pages. `omitted` then counts the entries that are still missing. */
@@ -10,22 +10,24 @@ export async function addPages(
   client: BackendClient,
   heartbeats: readonly StoredHeartbeat[],
 ): Promise<StoredHeartbeat[]> {
-  const keys = heartbeats.flatMap(({ record }) => getPageKeys(record));
-  const pages = new Map<string, StoredItem[] | undefined>();
+  const result: StoredHeartbeat[] = [];
 
-  await mapConcurrently(keys, READ_CONCURRENCY, async (key) => {
-    const { text } = await client.readMark(key);
-    pages.set(key, text === undefined ? undefined : parsePage(text));
-  });
+  // Merging all heartbeats in one step would block the event loop.
+  for (const heartbeat of heartbeats) {
+    const pages = await readPages(client, heartbeat);
+    result.push(pages.length > 0 ? { ...heartbeat, record: merge(heartbeat.record, pages) } : heartbeat);
+  }
 
-  return heartbeats.map((heartbeat) => {
-    const own = getPageKeys(heartbeat.record).map((key) => pages.get(key));
-    return own.length > 0 ? { ...heartbeat, record: merge(heartbeat.record, own) } : heartbeat;
-  });
+  return result;
 }
 
-function getPageKeys({ locker, pages }: HeartbeatRecord): string[] {
-  return Array.from({ length: pages?.count ?? 0 }, (_, index) => getPageKey(locker, index));
+function readPages(client: BackendClient, { slot, record }: StoredHeartbeat): Promise<(StoredItem[] | undefined)[]> {
+  const keys = Array.from({ length: record.pages?.count ?? 0 }, (_, index) => getPageKey(slot, index));
+
+  return mapConcurrently(keys, getPageConcurrency(client), async (key) => {
+    const { text } = await client.readMark(key);
+    return text === undefined ? undefined : parsePage(text, record.locker);
+  });
 }
 
 function merge(record: HeartbeatRecord, pages: readonly (StoredItem[] | undefined)[]): HeartbeatRecord {

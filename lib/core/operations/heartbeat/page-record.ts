@@ -10,7 +10,7 @@ import { type Fields, hasFields, isCount, isText, listOf } from './field-checks.
 import { type Entry, getEntryId, isEntry } from './heartbeat-record.js';
 
 /** The length of a page without its items. */
-export const MAX_PAGE_OVERHEAD = 64;
+export const MAX_PAGE_OVERHEAD = 96;
 /** The length of a part without its text. */
 const MAX_PART_OVERHEAD = 64;
 
@@ -47,13 +47,17 @@ export function toPageItems(entry: Entry, capacity: number): PageItem[] {
 }
 
 /** @param sequence makes the text unique, because a backend treats an equal text as a retry */
-export function serializePage(items: Iterable<PageItem>, sequence: number): string {
-  return `{"v":1,"sequence":${String(sequence)},"items":[${Array.from(items, ({ text }) => text).join(',')}]}`;
+export function serializePage(items: Iterable<PageItem>, locker: string, sequence: number): string {
+  const list = Array.from(items, ({ text }) => text).join(',');
+  return `{"v":1,"locker":"${locker}","sequence":${String(sequence)},"items":[${list}]}`;
 }
 
-/** Returns `undefined` if the text is invalid or has another format version. */
-export function parsePage(text: string): StoredItem[] | undefined {
-  const items = parseVersionedJson(text)?.['items'];
+/** Returns `undefined` if the text is invalid, has another format version, or was written by another Locker. */
+export function parsePage(text: string, locker: string): StoredItem[] | undefined {
+  const page = parseVersionedJson(text);
+  if (page?.['locker'] !== locker) return undefined;
+
+  const { items } = page;
   return listOf((item) => isEntry(item) || hasFields(item, PART_FIELDS))(items) ? (items as StoredItem[]) : undefined;
 }
 

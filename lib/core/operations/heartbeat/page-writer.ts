@@ -1,6 +1,6 @@
 /*
  * If a Locker has more locks and waits than its slot can list, it stores all of them on pages, and the slot only has a
- * copy of the oldest. Pages are marks that no other process writes.
+ * copy of the oldest. Pages are marks that only the owner of the slot writes.
  *
  * A heartbeat writes the pages that have changed, and renews at most one other page. Unchanged locks therefore cost at
  * most one more request a second, however many there are. Pages that are no longer needed are left to expire, because a
@@ -11,9 +11,10 @@ import type { BackendClient } from '../../backend/backend-client.js';
 import { getMaxRecordLength } from '../../contract/marks.js';
 import type { Clock } from '../../time/clock.js';
 import { mapConcurrently } from '../../util/map-concurrently.js';
+import { shareNextRun } from '../../util/share-next-run.js';
 import { getPageKey } from '../record-keys.js';
 import { getRecordTtlMs, HEARTBEAT_INTERVAL_MS, type HeartbeatRecord, type PageSummary } from './heartbeat-record.js';
-import { READ_CONCURRENCY } from './heartbeat-slots.js';
+import { getPageConcurrency, type HeartbeatSlots } from './heartbeat-slots.js';
 import { type PageContent, PageLayout } from './page-layout.js';
 import { serializePage } from './page-record.js';
 
@@ -26,6 +27,14 @@ interface StoredPage {
   readonly content: PageContent;
   readonly text: string;
   readonly writtenAt: number;
+}
+
+/** What the writes of one update have in common. */
+interface Batch {
+  readonly slot: number;
+  readonly record: HeartbeatRecord;
+  readonly keepMs: number;
+  readonly ownsSlot: () => Promise<boolean>;
 }
 
 export interface PageUpdate {
@@ -41,22 +50,25 @@ export class PageWriter {
   constructor(
     private readonly client: BackendClient,
     private readonly clock: Clock,
+    private readonly slots: HeartbeatSlots,
   ) {}
 
   /** Stores all entries of the record. Calls must not overlap. */
-  async update(record: HeartbeatRecord): Promise<PageUpdate> {
+  async update(slot: number, record: HeartbeatRecord): Promise<PageUpdate> {
     const pages = this.#layout.update(record, getMaxRecordLength(this.client.backend));
     this.#stored.length = pages.length;
 
     const keepMs = getRecordTtlMs(record);
     // A page is renewed after all older pages, one for each heartbeat. A slow backend can skip every other heartbeat.
     const pageKeepMs = keepMs + MIN_RENEWAL_AGE_MS + 2 * pages.length * HEARTBEAT_INTERVAL_MS;
+    const ownsSlot = shareNextRun(async () => (await this.slots.read(slot)).heartbeat?.record.locker === record.locker);
+    const batch: Batch = { slot, record, keepMs: pageKeepMs, ownsSlot };
     const deadline = this.clock.mono() + WRITE_BUDGET_MS;
     let error: unknown;
 
-    await mapConcurrently(this.#selectDue(pages), READ_CONCURRENCY, async ([index, content]) => {
+    await mapConcurrently(this.#selectDue(pages), getPageConcurrency(this.client), async ([index, content]) => {
       if (error !== undefined || this.clock.mono() > deadline) return;
-      await this.#write(record, index, content, pageKeepMs).catch((failure: unknown) => void (error ??= failure));
+      await this.#write(batch, index, content).catch((failure: unknown) => void (error ??= failure));
     });
 
     return { summary: { count: pages.length, keepMs, unwritten: this.#countUnwritten(pages) }, error };
@@ -80,18 +92,24 @@ export class PageWriter {
       );
   }
 
-  async #write({ locker, sequence }: HeartbeatRecord, index: number, content: PageContent, keepMs: number) {
-    const key = getPageKey(locker, index);
-    const text = serializePage(content.values(), sequence);
+  async #write(batch: Batch, index: number, content: PageContent): Promise<void> {
+    const { slot, record, keepMs } = batch;
+    const key = getPageKey(slot, index);
+    const text = serializePage(content.values(), record.locker, record.sequence);
     const writtenAt = this.clock.mono();
     const expected = this.#stored[index]?.text;
     // A write that fails may still have been applied.
     this.#stored[index] = undefined;
 
     const isWritten =
-      (await this.client.replaceMark(key, expected, text, keepMs)) ||
-      (await this.client.replaceMark(key, (await this.client.readMark(key)).text, text, keepMs));
+      (await this.client.replaceMark(key, expected, text, keepMs)) || (await this.#overwrite(batch, key, text));
     if (isWritten) this.#stored[index] = { content, text, writtenAt };
+  }
+
+  /** Reads the slot after the page, so that it never overwrites the page of a Locker that has taken the slot since. */
+  async #overwrite({ keepMs, ownsSlot }: Batch, key: string, text: string): Promise<boolean> {
+    const stored = await this.client.readMark(key);
+    return (await ownsSlot()) && (await this.client.replaceMark(key, stored.text, text, keepMs));
   }
 
   #countUnwritten(pages: readonly PageContent[]): number {

@@ -1,4 +1,5 @@
 // A process with more locks than its heartbeat slot can list.
+import { jest } from '@jest/globals';
 import { type CallOptions, every, type Lease, type RevokeResult } from '../../../../lib/core/index.js';
 import { delayReply, delayRequest, type Fault, fails } from '../../../support/core/faulty-backend.js';
 import { gate, watch } from '../../../support/core/fixture.js';
@@ -197,6 +198,56 @@ describe('a busy process', () => {
     await expire([...written.keys()]);
     await fleet.clock.advance(1_000);
     expect(await getTotals()).toMatchObject({ keys: 3_000, unreported: 0 });
+  });
+
+  test('leaves its pages to later processes, because ZooKeeper never deletes a mark', async () => {
+    await fleet.clock.advance(VISIBLE_MS);
+
+    for (let restart = 0; restart < 5; restart++) {
+      await fleet.finish(holder.locks.close({ drain: 0 }));
+      await fleet.clock.advance(10);
+      holder = fleet.start(`restart ${restart}`);
+      await acquireAll(holder, createKeys(`key${restart}`, 1_000));
+      await fleet.clock.advance(VISIBLE_MS);
+      expect(await getTotals()).toMatchObject({ keys: 1_000, unreported: 0 });
+    }
+
+    const slotCount = [...written.keys()].filter((key) => key.includes('#heartbeat.')).length;
+    expect(getPageKeys().filter((key) => key.endsWith('.0'))).toHaveLength(slotCount);
+  });
+
+  test('neither overwrites nor is given the pages of a process that has taken its slot', async () => {
+    const random = jest.spyOn(Math, 'random').mockReturnValue(0);
+    await fleet.clock.advance(VISIBLE_MS);
+    holder.disconnect();
+    await expire([...written.keys()].filter((key) => key.includes('#heartbeat.')));
+    other.backend.always.replaceMark = onPages(fails(new Error('full')));
+    await acquireAll(other, createKeys('other', 1_000));
+    await fleet.clock.advance(VISIBLE_MS);
+    expect((await operator.locks.list({ prefix: 'key' })).locks).toEqual([]);
+
+    other.backend.always.replaceMark = undefined as never;
+    await fleet.clock.advance(1_000);
+    holder.reconnect();
+    await Promise.all(leases.filter((_, index) => index % 10 === 0).map((lease) => lease.release()));
+    await fleet.clock.advance(10_000);
+    random.mockRestore();
+    expect(await getTotals()).toMatchObject({ keys: 3_700, unreported: 0 });
+  });
+
+  test('leaves connections to its locks while it writes or reads pages', async () => {
+    let inFlight = 0;
+    let most = 0;
+    const count: Fault = async (apply, clock, call) => {
+      most = Math.max(most, ++inFlight);
+      return await delayReply(5)(apply, clock, call).finally(() => inFlight--);
+    };
+
+    Object.assign(fleet.real.marks, { burstLimit: 3 });
+    holder.backend.always.replaceMark = onPages(count);
+    operator.backend.always.readMark = onPages(count);
+    await fleet.clock.advance(VISIBLE_MS + 500);
+    expect([await fleet.finish(getTotals()), most]).toMatchObject([{ keys: 3_000 }, 3]);
   });
 
   test('has the locks of a lost page counted as unreported, until it renews the page', async () => {
