@@ -6,6 +6,10 @@ import type { ReportedHolder } from './heartbeat/heartbeat-record.js';
 const MAX_OTHER_KEYS = 8;
 
 type Group = [HeldLease, ...HeldLease[]];
+type HoldersByCall = ReadonlyMap<number | undefined, readonly ReportedHolder[]>;
+
+/** A listing describes thousands of holders of one heartbeat, so each heartbeat is searched only once. */
+const holdersByCall = new WeakMap<readonly ReportedHolder[], HoldersByCall>();
 
 /**
  * Groups the leases of one call with those of the calls nested in it. A call with one lease is left out.
@@ -35,10 +39,26 @@ export function findOtherKeys({ key, call }: ReportedHolder, holders: readonly R
   if (call === undefined) return undefined;
   const keys = new Set<string>();
 
-  for (const other of holders) {
-    if (other.call === call && other.key !== key && other.revoke === undefined) keys.add(other.key);
+  for (const other of getHoldersByCall(holders).get(call) ?? []) {
+    if (other.key !== key && other.revoke === undefined) keys.add(other.key);
     if (keys.size === MAX_OTHER_KEYS) break;
   }
 
   return keys.size > 0 ? [...keys] : undefined;
+}
+
+function getHoldersByCall(holders: readonly ReportedHolder[]): HoldersByCall {
+  const known = holdersByCall.get(holders);
+  if (known) return known;
+
+  const groups = new Map<number | undefined, ReportedHolder[]>();
+
+  for (const holder of holders) {
+    const group = groups.get(holder.call);
+    if (group) group.push(holder);
+    else groups.set(holder.call, [holder]);
+  }
+
+  holdersByCall.set(holders, groups);
+  return groups;
 }

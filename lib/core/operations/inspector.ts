@@ -7,7 +7,7 @@ import { shareNextRun } from '../util/share-next-run.js';
 import { findBlockingChains } from './blocking-chains.js';
 import { type HeartbeatSlots, READ_CONCURRENCY, type StoredHeartbeat } from './heartbeat/heartbeat-slots.js';
 import { addPages } from './heartbeat/page-reader.js';
-import { groupByKey, type KeyReports, toLockInfo } from './key-reports.js';
+import { addReports, type KeyReports, toLockInfo } from './key-reports.js';
 import type { LocalActivity } from './local-activity.js';
 import type { Gap, LockInfo, LockInspection, LockList } from './lock-info.js';
 import { countTotals, selectKeys } from './list-selection.js';
@@ -24,6 +24,12 @@ export interface Snapshot {
   readonly gaps: readonly Gap[];
   /** Why the heartbeats could not be read, if the backend has them. */
   readonly error?: unknown;
+}
+
+/** A snapshot to which this Locker has yet to add its own activity. */
+interface OpenSnapshot extends Snapshot {
+  readonly byKey: Map<string, KeyReports>;
+  readonly gaps: Gap[];
 }
 
 const NO_REPORTS: KeyReports = { holders: [], waits: [] };
@@ -66,7 +72,7 @@ export class Inspector {
   }
 
   async #createSnapshot(isOptional: boolean): Promise<Snapshot> {
-    const { heartbeats, now, gaps, error } = await this.#readHeartbeats(isOptional);
+    const { byKey, heartbeats, now, gaps, error } = await this.#readHeartbeats(isOptional);
 
     for (const { omitted, host, pid } of heartbeats.map(({ record }) => record)) {
       if (omitted === 0) continue;
@@ -80,16 +86,17 @@ export class Inspector {
       gaps.push({ code: 'notReporting', message: `Other processes cannot see the locks of this process. ${problem}` });
     }
 
-    const own = { record: this.local.createRecord(now), readAt: now };
-    return { byKey: groupByKey([...heartbeats, own]), heartbeats, now, gaps, error };
+    addReports(byKey, { record: this.local.createRecord(now), readAt: now });
+    return { byKey, heartbeats, now, gaps, error };
   }
 
-  async #readHeartbeats(isOptional: boolean): Promise<Omit<Snapshot, 'byKey'> & { gaps: Gap[] }> {
+  async #readHeartbeats(isOptional: boolean): Promise<OpenSnapshot> {
     const { marks, name } = this.client.backend;
-    const localOnly = (reason: string, error?: unknown) => ({
+    const localOnly = (reason: string, error?: unknown): OpenSnapshot => ({
+      byKey: new Map(),
       heartbeats: [],
       now: Math.round(this.clock.wall()),
-      gaps: [{ code: 'noHeartbeats', message: `Only the locks of this process are visible. ${reason}` } satisfies Gap],
+      gaps: [{ code: 'noHeartbeats', message: `Only the locks of this process are visible. ${reason}` }],
       error,
     });
     if (!marks) return localOnly(`The backend '${name}' cannot store heartbeats.`);
@@ -105,12 +112,18 @@ export class Inspector {
       const others = heartbeats.filter(({ record }) => record.locker !== this.local.lockerId);
       const pageCount = others.reduce((sum, { record }) => sum + (record.pages?.count ?? 0), 0);
       const mayReadPages = !isOptional || (await this.slots.admitOptionalReads(PAGE_LOOKUP_KEY, pageCount));
+      const byKey = new Map<string, KeyReports>();
+      const complete: StoredHeartbeat[] = [];
+
+      // Each process can have 10,000 entries. Indexing all of them in one step would block the renewals of this one.
+      for (const other of others) {
+        const heartbeat = mayReadPages ? await addPages(this.client, other) : other;
+        addReports(byKey, heartbeat);
+        complete.push(heartbeat);
+      }
+
       const message = `${String(unreadable)} heartbeats are invalid, or come from a newer release.`;
-      return {
-        heartbeats: mayReadPages ? await addPages(this.client, others) : others,
-        now,
-        gaps: unreadable > 0 ? [{ code: 'unreadable', message }] : [],
-      };
+      return { byKey, heartbeats: complete, now, gaps: unreadable > 0 ? [{ code: 'unreadable', message }] : [] };
     } catch (error) {
       if (!isLockError(error)) throw error;
       return localOnly(error.message, error);
@@ -156,10 +169,12 @@ function addChainedKeys(keys: readonly string[], byKey: Snapshot['byKey']): stri
     else neighbours.set(from, [to]);
   };
 
-  for (const [key, { holders }] of byKey) {
-    for (const awaited of holders.flatMap(({ entry }) => entry.waitsFor ?? [])) {
-      connect(key, awaited);
-      connect(awaited, key);
+  for (const { holders } of byKey.values()) {
+    for (const { entry } of holders) {
+      for (const awaited of entry.waitsFor ?? []) {
+        connect(entry.key, awaited);
+        connect(awaited, entry.key);
+      }
     }
   }
 

@@ -24,32 +24,32 @@ export interface KeyReports {
 }
 
 /**
- * Groups the entries by key. Leaves out the waits of silent processes, which have probably ended. Reading many slots takes
- * a while, so the age of each heartbeat is counted up to its own read.
+ * Adds the entries of one heartbeat to `byKey`. Leaves out the waits of a silent process, which have probably ended.
+ * Reading many slots takes a while, so the age of each heartbeat is counted up to its own read.
  */
-export function groupByKey(heartbeats: readonly Pick<StoredHeartbeat, 'record' | 'readAt'>[]): Map<string, KeyReports> {
-  const byKey = new Map<string, KeyReports>();
+export function addReports(
+  byKey: Map<string, KeyReports>,
+  { record, readAt }: Pick<StoredHeartbeat, 'record' | 'readAt'>,
+): void {
+  const process = toProcessInfo(record, readAt);
+  const unsorted = new Set<KeyReports>();
 
   const getReports = (key: string): KeyReports => {
-    const reports = byKey.get(key) ?? { holders: [], waits: [] };
-    byKey.set(key, reports);
+    let reports = byKey.get(key);
+    if (reports) unsorted.add(reports);
+    else byKey.set(key, (reports = { holders: [], waits: [] }));
     return reports;
   };
 
-  for (const { record, readAt } of heartbeats) {
-    const process = toProcessInfo(record, readAt);
-    for (const entry of record.holders) getReports(entry.key).holders.push({ entry, record, process });
+  for (const entry of record.holders) getReports(entry.key).holders.push({ entry, record, process });
 
-    if (!process.isSilent) {
-      for (const entry of record.waits) getReports(entry.key).waits.push({ entry, record, process });
-    }
+  if (!process.isSilent) {
+    for (const entry of record.waits) getReports(entry.key).waits.push({ entry, record, process });
   }
 
-  for (const { holders, waits } of byKey.values()) {
+  for (const { holders, waits } of unsorted) {
     for (const list of [holders, waits]) list.sort((a, b) => a.entry.since - b.entry.since);
   }
-
-  return byKey;
 }
 
 /**

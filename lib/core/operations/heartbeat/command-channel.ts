@@ -18,8 +18,7 @@ export class CommandChannel {
     this.#readSlot = shareNextRun(() => slots.read(slot));
     this.#readSlotAndPages = shareNextRun(async () => {
       const reading = await slots.read(slot);
-      const [heartbeat] = reading.heartbeat ? await addPages(client, [reading.heartbeat]) : [];
-      return { ...reading, heartbeat };
+      return { ...reading, heartbeat: reading.heartbeat && (await addPages(client, reading.heartbeat)) };
     });
   }
 

@@ -5,29 +5,17 @@ import { type Entry, getEntryId, type HeartbeatRecord, isHolder, type ReportedHo
 import { getPageConcurrency, type StoredHeartbeat } from './heartbeat-slots.js';
 import { joinParts, parsePage, type StoredItem } from './page-record.js';
 
-/** Returns the heartbeats with the entries of their pages. `omitted` then counts the entries that are still missing. */
-export async function addPages(
-  client: BackendClient,
-  heartbeats: readonly StoredHeartbeat[],
-): Promise<StoredHeartbeat[]> {
-  const result: StoredHeartbeat[] = [];
+/** Returns the heartbeat with the entries of its pages. `omitted` then counts the entries that are still missing. */
+export async function addPages(client: BackendClient, heartbeat: StoredHeartbeat): Promise<StoredHeartbeat> {
+  const { slot, record } = heartbeat;
+  if (!record.pages) return heartbeat;
 
-  // Merging all heartbeats in one step would block the event loop.
-  for (const heartbeat of heartbeats) {
-    const pages = await readPages(client, heartbeat);
-    result.push(pages.length > 0 ? { ...heartbeat, record: merge(heartbeat.record, pages) } : heartbeat);
-  }
-
-  return result;
-}
-
-function readPages(client: BackendClient, { slot, record }: StoredHeartbeat): Promise<(StoredItem[] | undefined)[]> {
-  const keys = Array.from({ length: record.pages?.count ?? 0 }, (_, index) => getPageKey(slot, index));
-
-  return mapConcurrently(keys, getPageConcurrency(client), async (key) => {
+  const keys = Array.from({ length: record.pages.count }, (_, index) => getPageKey(slot, index));
+  const pages = await mapConcurrently(keys, getPageConcurrency(client), async (key) => {
     const { text } = await client.readMark(key);
     return text === undefined ? undefined : parsePage(text, record.locker);
   });
+  return { ...heartbeat, record: merge(record, pages) };
 }
 
 function merge(record: HeartbeatRecord, pages: readonly (StoredItem[] | undefined)[]): HeartbeatRecord {

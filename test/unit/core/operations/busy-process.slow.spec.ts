@@ -250,6 +250,25 @@ describe('a busy process', () => {
     expect([await fleet.finish(getTotals()), most]).toMatchObject([{ keys: 3_000 }, 3]);
   });
 
+  test('is indexed before the next process is read, so that a large fleet does not block the reader', async () => {
+    for (const name of createKeys('peer', 7)) await acquireAll(fleet.start(name), createKeys(name, 500));
+    await fleet.clock.advance(VISIBLE_MS);
+    const set = jest.spyOn(Map.prototype, 'set');
+    const processesPerStep: number[] = [];
+
+    const endStep = (): void => {
+      const owners = set.mock.calls.map(([key]) => /^(key|peer:\d):\d+$/.exec(String(key))?.[1]);
+      processesPerStep.push(new Set(owners.filter((owner) => owner !== undefined)).size);
+      set.mockClear();
+    };
+
+    operator.backend.always.readMark = (apply) => (endStep(), apply());
+    await operator.locks.inspect('unused');
+    endStep();
+    set.mockRestore();
+    expect(Math.max(...processesPerStep)).toBe(1);
+  });
+
   test('has the locks of a lost page counted as unreported, until it renews the page', async () => {
     await fleet.clock.advance(VISIBLE_MS);
     await expire(getPageKeys().slice(5, 6));
