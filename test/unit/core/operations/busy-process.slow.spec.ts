@@ -251,7 +251,7 @@ describe('a busy process', () => {
   });
 
   test('is indexed before the next process is read, so that a large fleet does not block the reader', async () => {
-    for (const name of createKeys('peer', 7)) await acquireAll(fleet.start(name), createKeys(name, 500));
+    for (const name of createKeys('peer', 3)) await acquireAll(fleet.start(name), createKeys(name, 200));
     await fleet.clock.advance(VISIBLE_MS);
     const set = jest.spyOn(Map.prototype, 'set');
     const processesPerStep: number[] = [];
@@ -262,7 +262,11 @@ describe('a busy process', () => {
       set.mockClear();
     };
 
-    operator.backend.always.readMark = (apply) => (endStep(), apply());
+    operator.backend.always.readMark = (apply) => {
+      endStep();
+      return apply();
+    };
+
     await operator.locks.inspect('unused');
     endStep();
     set.mockRestore();

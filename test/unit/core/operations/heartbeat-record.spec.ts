@@ -5,7 +5,7 @@ import {
   type HeartbeatRecord,
   parseHeartbeat,
 } from '../../../../lib/core/operations/heartbeat/heartbeat-record.js';
-import { groupByKey, toLockInfo } from '../../../../lib/core/operations/key-reports.js';
+import { addReports, type KeyReports, toLockInfo } from '../../../../lib/core/operations/key-reports.js';
 import { toAsciiJson } from '../../../../lib/core/util/record-text.js';
 
 const SEED = { seed: 42, numRuns: 500 };
@@ -33,9 +33,9 @@ describe('the heartbeat record', () => {
         const parsed = parseHeartbeat(text);
         if (!parsed) return;
         const stored = [{ mode: 'exclusive' as const, token: 1893456000000000n }];
-        const locks = [...groupByKey([{ record: parsed, readAt: record.at }])].map(([key, reports]) =>
-          toLockInfo(key, reports, stored, record.at),
-        );
+        const byKey = new Map<string, KeyReports>();
+        addReports(byKey, { record: parsed, readAt: record.at });
+        const locks = [...byKey].map(([key, reports]) => toLockInfo(key, reports, stored, record.at));
         findBlockingChains(new Map(locks.map((lock) => [lock.key, lock])), new Set(['account:a']));
         for (const { since, lastHeartbeat } of locks.flatMap(({ holders }) => holders))
           expect(since.getTime() + lastHeartbeat.getTime()).not.toBeNaN();
