@@ -26,7 +26,7 @@ export const KEYS = {
 };
 
 export const OWNER = 'editor-ü';
-export const PAUSE_REASON = 'Migration of the café';
+export const PAUSE_REASON = 'The bank is down';
 export const CACHED_VALUE = { tea: 3 };
 
 export const MINUTE_MS = 60_000;
