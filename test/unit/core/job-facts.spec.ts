@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import { every, type JobOptions, type JobWork, type Locker } from '../../../lib/core/index.js';
 import { MAX_MARK_LENGTH } from '../../../lib/core/contract/marks.js';
 import { getJobFactsKey } from '../../../lib/core/contract/derived-key.js';
-import { parseJobFacts, serializeJobFacts } from '../../../lib/core/recipes/once/job-facts.js';
+import { addStart, parseJobFacts, serializeJobFacts } from '../../../lib/core/recipes/once/job-facts.js';
 import { never, pause } from '../../support/core/faulty-backend.js';
 import { Fixture, watch } from '../../support/core/fixture.js';
 
@@ -93,6 +93,13 @@ it('counts the success of a late run, and still shows that a newer run has faile
     lastSuccess: at(2, 30_000),
     failingMs: 40_000,
   });
+});
+
+it('keeps the process of the current run if the start of an earlier run is written late', () => {
+  const current = { since: start + MINUTE, host: 'b', pid: 2, instance: 'web-2' };
+  const earlier = { since: start, host: 'a', pid: 1, instance: 'web-1' };
+
+  expect(addStart({ run: current }, {}, earlier).run).toEqual(current);
 });
 
 it('takes a success from the job record if its facts were not written', async () => {

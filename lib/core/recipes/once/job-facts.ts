@@ -70,8 +70,9 @@ export function findOrigin({ run, last }: JobFacts, since: number): RunOrigin | 
   return [last, run].find((origin) => origin?.since === since);
 }
 
-/** Adds a start, and the end of the previous run, which that run may not have added. */
-export function addStart(facts: JobFacts, { last }: JobRecord, run: RunOrigin): JobFacts {
+/** Adds a start, and the end of the previous run, which that run may not have added. Starts can arrive in any order. */
+export function addStart(facts: JobFacts, { last }: JobRecord, origin: RunOrigin): JobFacts {
+  const run = origin.since >= (facts.run?.since ?? -Infinity) ? origin : facts.run;
   return { ...(last ? addEnd(facts, last, findOrigin(facts, last.since)) : facts), run };
 }
 
