@@ -60,7 +60,8 @@ export function createFieldSchedule(
     return { nextDue: (after) => findNextTick(cron, after), lastDue: (at) => findLastTick(cron, at), offsetAt };
   };
 
-  return { ...inZone(zone), machineZone: followsMachine ? describeMachineZone({ fields, inZone }, zone) : undefined };
+  const machineZone = followsMachine ? describeMachineZone({ source: expression, fields, inZone }, zone) : undefined;
+  return { ...inZone(zone), machineZone };
 }
 
 function findNextTick(cron: Cron, after: number): number | undefined {

@@ -2,17 +2,22 @@
 
 import { LockOptionsError } from '../../core/contract/errors.js';
 import type { MachineZone, Schedule } from '../../core/recipes/once/schedule.js';
-import { type CronFields, DAY_MS, MINUTE_MS } from './cron.fields.js';
-import { type OffsetAt, parseZone } from './time-zone.js';
+import { type CronFields, DAY_MS, MINUTE_MS, SECOND_MS } from './cron.fields.js';
+import { findOffsetChange, type OffsetAt, parseZone } from './time-zone.js';
 
 /** Covers both seasons, because zones such as London and UTC differ in only one of them. */
 const COMPARED_DAYS = 366;
 /** The offsets of all zones are multiples of this. */
 const OFFSET_STEP_MS = 15 * MINUTE_MS;
 const MINUTES_PER_DAY = 1_440;
+const MAX_VERDICTS = 1_000;
+
+/** A comparison takes several ms, so the jobs share the results. Otherwise, many jobs would block the event loop. */
+const sharedVerdicts = new Map<string, boolean>();
 
 /** A cron expression without a time zone. */
 interface Expression {
+  readonly source: string;
   readonly fields: CronFields;
   readonly inZone: (offsetAt: OffsetAt) => Schedule;
 }
@@ -40,7 +45,14 @@ export function describeMachineZone(expression: Expression, offsetAt: OffsetAt):
 
   const compare = (otherName: string, otherOffsets: readonly number[]): boolean => {
     const other = findZone(otherName);
-    if (other) return hasSameTicks(expression, offsetAt, other);
+
+    if (other) {
+      const zones = [name, ...offsets, otherName].join(' ');
+      return (
+        remember(zones, () => hasSameOffsets(offsetAt, other)) ||
+        remember(`${zones} ${expression.source}`, () => hasSameTicks(expression, offsetAt, other))
+      );
+    }
 
     // The name is newer than this version of Node.js, as `Europe/Kyiv` once was.
     return offsets.every((offset, season) => {
@@ -58,6 +70,25 @@ export function describeMachineZone(expression: Expression, offsetAt: OffsetAt):
       return verdict;
     },
   };
+}
+
+function remember(question: string, compare: () => boolean): boolean {
+  const verdict = sharedVerdicts.get(question) ?? compare();
+  if (sharedVerdicts.size === MAX_VERDICTS) sharedVerdicts.clear();
+  sharedVerdicts.set(question, verdict);
+  return verdict;
+}
+
+/** Whether the zones have the same offsets, and change them at the same times. */
+function hasSameOffsets(own: OffsetAt, other: OffsetAt): boolean {
+  const start = Math.floor(Date.now() / SECOND_MS) * SECOND_MS;
+
+  for (let time = start; time <= start + COMPARED_DAYS * DAY_MS; time += DAY_MS) {
+    const [ownChange, otherChange] = [own, other].map((zone) => findOffsetChange(zone, time, time + DAY_MS)?.at);
+    if (own(time) !== other(time) || ownChange !== otherChange) return false;
+  }
+
+  return true;
 }
 
 /** A year can have millions of ticks, so this compares the first tick of each day, and the times of day as a whole. */

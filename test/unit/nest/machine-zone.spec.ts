@@ -1,3 +1,4 @@
+import { jest } from '@jest/globals';
 import { parseCronExpression } from '../../../lib/nest/schedule/cron.expression.js';
 import { createCronSchedule, createFieldSchedule } from '../../../lib/nest/schedule/cron.schedule.js';
 import { parseZone } from '../../../lib/nest/schedule/time-zone.js';
@@ -12,6 +13,8 @@ it.each<[string, string, string, boolean]>([
   ['0 3 * * *', 'Europe/Berlin', 'Europe/Paris', true],
   ['30 2 * * *', 'America/New_York', 'America/Toronto', true],
   ['0 3 * * *', 'Europe/Berlin', 'Asia/Tokyo', false],
+  // These zones change their offsets on the same days, but an hour apart.
+  ['30 1 * * *', 'America/New_York', 'America/Havana', false],
   ['0 3 * * *', 'Europe/London', 'Africa/Abidjan', false],
   ['0 3 15 1 *', 'Europe/London', 'Africa/Abidjan', true],
   ['0 * * * *', 'Europe/Berlin', 'America/New_York', true],
@@ -45,4 +48,20 @@ it.each<[string, object, boolean]>([
   ['*/5 * * * *', {}, false],
 ])("%s with %j depends on the machine's zone: %s", (expression, zone, expected) => {
   expect(createCronSchedule(expression, zone).machineZone !== undefined).toBe(expected);
+});
+
+describe('many jobs', () => {
+  afterEach(() => void jest.restoreAllMocks());
+
+  it.each<[string, (job: number) => string, string]>([
+    ['one expression', () => '7 * * * *', 'America/Chicago'],
+    ['their own times in a zone with the same offsets', (job) => `${job} 4 * * *`, 'Europe/Rome'],
+  ])('with %s compare a year of ticks only once', (_, getExpression, other) => {
+    const compare = (job: number) => describeZone(getExpression(job), 'Europe/Berlin')?.hasSameTicksIn(other, []);
+    expect(compare(0)).toBe(true);
+
+    const readOffset = jest.spyOn(Intl.DateTimeFormat.prototype, 'formatToParts');
+    for (let job = 1; job <= 10; job++) expect(compare(job)).toBe(true);
+    expect(readOffset.mock.calls.length).toBeLessThan(100);
+  });
 });
