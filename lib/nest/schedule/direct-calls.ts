@@ -53,6 +53,10 @@ export function isDirectCall(locker: Locker, job: Job, timer: DeclaredTimer): bo
  * @throws LockUsageError or LockShutdownError if `work` does not run, unless `strict` allows that
  */
 export async function ringOrThrow(locker: Locker, job: Job, work: JobWork, methodName: string): Promise<void> {
+  const { strict } = getProbe(locker).context;
+  const isRefused = strict?.refuses('job-not-due');
+  if (isRefused) job.discardPausedCalls();
+
   const call = { hasRun: false };
   await job.ring((lease) => {
     call.hasRun = true;
@@ -60,11 +64,10 @@ export async function ringOrThrow(locker: Locker, job: Job, work: JobWork, metho
   });
   if (call.hasRun) return;
 
-  const { strict } = getProbe(locker).context;
-  if (strict?.refuses('job-not-due')) job.signal.throwIfAborted();
+  if (isRefused) job.signal.throwIfAborted();
   if (job.signal.aborted) return;
 
-  const message = `${methodName} was called directly and did not run, because a method with \`once: 'tick'\` runs only for a tick that is due and not yet done. To run the job now, call LockService.runJob() with its key. If the call comes from your own timer on every instance, use LockService.scheduleJob(), because runJob() would run the job on each of them.`;
+  const message = `${methodName} was called directly and did not run, because a method with \`once: 'tick'\` runs only for a tick that is due, not yet done and not paused. To run the job now, call LockService.runJob() with its key. If the call comes from your own timer on every instance, use LockService.scheduleJob(), because runJob() would run the job on each of them.`;
   strict?.check('job-not-due', message);
   warnOnce('job-not-due', message);
 }

@@ -107,6 +107,11 @@ export class Job {
     this.#runner.pauseWatch.onError = onError;
   }
 
+  /** @internal Keeps the work of a call from running after a pause, because its caller is told that it has not run. */
+  discardPausedCalls(): void {
+    this.#runner.pauseWatch.reusesCalls = false;
+  }
+
   /** @internal Called by `Locker.resumeJob()`. */
   onResumed(): void {
     this.#runner.pauseWatch.check();

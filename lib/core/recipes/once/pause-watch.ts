@@ -27,6 +27,8 @@ interface LeftTick {
 export class PauseWatch {
   /** The trigger of the job's catch-up. It calls the job anew, so it is preferred to the context of a call that has ended. */
   trigger: TickTrigger | undefined;
+  /** Whether a call that has ended may supply the work if there is no such trigger. */
+  reusesCalls = true;
   /** Receives the error of a run after a pause, which has no caller. */
   onError = (error: unknown): void => {
     warn('job-failed-after-pause', `The job ${quote(this.job.key)} failed after it was resumed.`, inspect(error));
@@ -43,6 +45,8 @@ export class PauseWatch {
   }
 
   leave(left: LeftTick, { reason }: Pause): void {
+    if (!this.trigger && !this.reusesCalls) return;
+
     const isWatching = this.#left !== undefined;
     this.#left = left;
     if (isWatching) return;

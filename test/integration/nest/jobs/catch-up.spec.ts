@@ -170,6 +170,21 @@ it('rejects a direct call of a paused job', async () => {
   await expect(app.get(Report).write()).rejects.toThrow('was called directly');
 });
 
+it('does not run a rejected direct call after the pause, on an instance without timers', async () => {
+  const Report = fleet.defineJob(Cron(DAILY, { timeZone: 'UTC' }));
+  await fleet.stop(await fleet.start([Report]));
+  const web = await fleet.start([Report], { cronJobs: false });
+  await web.get(LockService).pauseJob('report', { reason: 'incident' });
+  await fleet.advanceTo('05T03:01:00');
+  const calling = web.get(Report).write();
+  await expect(calling).rejects.toThrow('was called directly');
+
+  await web.get(LockService).resumeJob('report');
+  await fleet.advance(10 * SECOND);
+  expect(fleet.runs).toEqual([]);
+  await expect(calling).rejects.toThrow('not paused');
+});
+
 it('reports the period of a job only while it has an @Interval, whose timer can be that late', async () => {
   const periods = [];
 
