@@ -1,5 +1,6 @@
 import type { OnModuleInit, Provider } from '@nestjs/common';
 import { DiscoveryService, ModuleRef, ModulesContainer } from '@nestjs/core';
+import { beginStartup } from '../schedule/startup-gate.js';
 import { LockerRegistry } from '../service/locker.registry.js';
 import { trackCopiedInstances } from './forward-ref.js';
 import { ShutdownSequence } from './shutdown/shutdown.sequence.js';
@@ -8,13 +9,20 @@ import { ShutdownSequence } from './shutdown/shutdown.sequence.js';
 export class ApplicationLocks implements OnModuleInit {
   readonly lockers = new LockerRegistry();
   readonly shutdown: ShutdownSequence;
+  #endStartup: (() => void) | undefined;
 
   constructor(modules: ModulesContainer) {
     this.shutdown = new ShutdownSequence(new DiscoveryService(modules));
   }
 
-  onModuleInit(): Promise<void> {
-    return this.lockers.closeIfRefused(() => this.lockers.markStarted());
+  async onModuleInit(): Promise<void> {
+    await this.lockers.closeIfRefused(() => this.lockers.markStarted());
+    this.#endStartup ??= beginStartup(await this.lockers.all());
+  }
+
+  /** Call this when the hooks of all other modules have run. */
+  endStartup(): void {
+    this.#endStartup?.();
   }
 }
 

@@ -2,9 +2,9 @@ import type { INestApplicationContext } from '@nestjs/common';
 import { Cron, Interval, SchedulerRegistry } from '@nestjs/schedule';
 import { CronJob } from 'cron';
 import { lockChannels, LockService, type RuntimeJobOptions, type TickEvent } from 'nestjs-locked';
-import { gate } from '../../../support/core/fixture.js';
+import { gate, watch } from '../../../support/core/fixture.js';
 import { subscribeTo } from '../../../support/subscribe-to.js';
-import { formatTime, HOUR, SECOND, useFleet } from './fleet.js';
+import { formatTime, HOUR, SECOND, sleep, useFleet } from './fleet.js';
 
 const fleet = useFleet();
 
@@ -131,6 +131,45 @@ describe.each<[string, Start]>([
     await stayDownUntil(start, '05T04:59:00');
     await start({ catchUp: '10m' });
     expect(fleet.runs).toEqual([]);
+  });
+});
+
+describe.each(['onModuleInit', 'onApplicationBootstrap'])('a job that is created in %s()', (hook) => {
+  /** Starts an application whose startup takes a second. Returns what has happened, in order. */
+  async function startSlowly(create: (locks: LockService, steps: string[]) => void): Promise<string[]> {
+    const steps: string[] = [];
+    const finishStartup = async (): Promise<void> => {
+      await sleep(SECOND);
+      steps.push('started');
+    };
+
+    await fleet.storeOldRecord();
+    const starting = fleet.start([
+      {
+        provide: 'jobs',
+        inject: [LockService],
+        useFactory: (locks: LockService) => ({ [hook]: () => create(locks, steps) }),
+      },
+      { provide: 'slow', inject: ['jobs'], useFactory: () => ({ onApplicationBootstrap: finishStartup }) },
+    ]);
+    const startup = watch(starting);
+    while (startup.state === 'pending') await fleet.advance(10);
+    await starting;
+    return steps;
+  }
+
+  it('catches up only when the application has started', async () => {
+    const order = await startSlowly((locks, steps) =>
+      locks.scheduleJob('report', { every: '1h' }, () => steps.push('ran')),
+    );
+    expect(order).toEqual(['started', 'ran']);
+  });
+
+  it('does not catch up with a callback that has been replaced by then', async () => {
+    const order = await startSlowly((locks, steps) => {
+      for (const name of ['old', 'new']) locks.scheduleJob('report', { every: '1h' }, () => steps.push(name));
+    });
+    expect(order).toEqual(['started', 'new']);
   });
 });
 
