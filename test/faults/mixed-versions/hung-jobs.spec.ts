@@ -44,17 +44,24 @@ async function startProcess(version: Version, getDurationMs: () => number) {
   expect(core.Locker === present.Locker).toBe(version === 'present');
   const locker = new core.Locker(backend, { clock, heartbeat: false });
   const job = locker.job('job', core.every(TICK_MS), { maxHold: MAX_HOLD_MS });
+  const ownRuns: Run[] = [];
 
   const ring = (): void => {
-    let durationMs = 0;
+    const tick = job.schedule.lastDue(clock.wall());
     const ringing = job.ring(() => {
-      durationMs = getDurationMs();
-      runs.push({ version, tick: core.currentTick().getTime(), durationMs });
+      const durationMs = getDurationMs();
+      const run = { version, tick: core.currentTick().getTime(), durationMs };
+      runs.push(run);
+      ownRuns.push(run);
       return durationMs === Infinity
         ? never()
         : new Promise<void>((resolve) => void clock.setTimer(resolve, durationMs));
     });
-    ringing.catch((error: unknown) => durationMs < MAX_HOLD_MS && errors.push(error));
+    ringing.catch((error: unknown) => {
+      // After a pause, the run of this tick can have the callback of an earlier call.
+      const durationMs = ownRuns.findLast((run) => run.tick === tick)?.durationMs ?? 0;
+      if (durationMs < MAX_HOLD_MS) errors.push(error);
+    });
   };
   return { locker, ring, getStatus: () => locker.jobStatus('job') };
 }
