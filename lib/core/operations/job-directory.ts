@@ -1,6 +1,7 @@
 import type { BackendClient } from '../backend/backend-client.js';
 import { isLockError } from '../contract/errors.js';
 import { JobFactsRepository } from '../recipes/once/job-facts.repository.js';
+import type { Job } from '../recipes/once/job.js';
 import { parseJobRecord } from '../recipes/once/job-record.js';
 import { toJobStatus } from '../recipes/once/job.status.js';
 import type { Clock, ClockTimer } from '../time/clock.js';
@@ -17,8 +18,7 @@ const CHECK_INTERVAL_MS = 45_000;
 
 interface OwnJob {
   readonly entry: CatalogueEntry;
-  /** Aborts when the job stops. */
-  readonly signal: AbortSignal;
+  readonly job: Job;
 }
 
 /** Registers this Locker's jobs in the catalogue, in the background, and implements `jobs()` and `forgetJob()`. */
@@ -39,11 +39,10 @@ export class JobDirectory {
     this.#catalogue = new JobCatalogue(client);
   }
 
-  /** @param signal aborts when the job stops */
-  register(entry: CatalogueEntry, signal: AbortSignal): void {
-    if (!this.client.backend.marks || this.#own.get(entry.key)?.signal === signal) return;
+  register(entry: CatalogueEntry, job: Job): void {
+    if (!this.client.backend.marks || this.#own.get(entry.key)?.job === job) return;
 
-    this.#own.set(entry.key, { entry, signal });
+    this.#own.set(entry.key, { entry, job });
     // The jobs of an application register together, and are written together.
     if (this.#pending.size === 0 && !this.#isWriting) this.#scheduleWrite(0);
     this.#pending.set(entry.key, entry);
@@ -54,6 +53,10 @@ export class JobDirectory {
     const entries = new Map(all.filter(({ key }) => key.startsWith(prefix)).map((entry) => [entry.key, entry]));
     const sorted = [...entries.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
     return await mapConcurrently(sorted, READ_CONCURRENCY, (entry) => this.#describe(entry));
+  }
+
+  async has(key: string): Promise<boolean> {
+    return (await this.#catalogue.read()).some((entry) => entry.key === key);
   }
 
   async forget(key: string): Promise<boolean> {
@@ -73,7 +76,11 @@ export class JobDirectory {
   }
 
   async #writeMissing(): Promise<void> {
-    if (this.#getEntries().length === 0) return;
+    if (this.#getEntries().length === 0) {
+      // A stopped timer can start again.
+      if (this.#own.size > 0) this.#scheduleWrite(CHECK_INTERVAL_MS);
+      return;
+    }
 
     const pendingKeys = [...this.#pending.keys()];
     this.#isWriting = true;
@@ -94,9 +101,9 @@ export class JobDirectory {
   #getEntries(): CatalogueEntry[] {
     const entries = new Map(this.#pending);
 
-    for (const [key, { entry, signal }] of this.#own) {
-      if (signal.aborted) this.#own.delete(key);
-      else entries.set(key, entry);
+    for (const [key, { entry, job }] of this.#own) {
+      if (job.signal.aborted) this.#own.delete(key);
+      else if (!job.isTimerStopped) entries.set(key, entry);
     }
 
     return [...entries.values()];

@@ -25,9 +25,15 @@ export async function resumeJob({ client }: LockerContext, key: string): Promise
 }
 
 /** A misspelt key would otherwise look like a successful pause, while the job keeps running. */
-export async function assertJobRecord(context: LockerContext, key: string): Promise<void> {
+export async function assertKnownJob(
+  context: LockerContext,
+  key: string,
+  isListed: () => Promise<boolean>,
+): Promise<void> {
   const { next, run, last } = (await new JobRecordRepository(context, key).read()).record;
   if ((next ?? run?.tick ?? last?.tick) !== undefined) return;
+  // After a data loss, a job is listed long before its next tick restores the record.
+  if (await isListed()) return;
 
   const message =
     'No process has started a scheduled job with this key. Check the key and its namespace, which jobs() lists.';

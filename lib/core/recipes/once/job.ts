@@ -97,6 +97,11 @@ export class Job {
     this.#runtime.timer.isStopped = isStopped;
   }
 
+  /** @internal */
+  get isTimerStopped(): boolean {
+    return this.#runtime.timer.isStopped();
+  }
+
   /** @internal With `true`, fewer runs may stay open, because each keeps a connection of the application's pool. */
   setHasTransaction(isSet: boolean): void {
     this.#runner.openRuns.hasTransaction = isSet;

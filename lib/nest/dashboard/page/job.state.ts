@@ -22,7 +22,11 @@ export function getJobStates(job: Job): JobState[] {
   if (job.error !== undefined) return [{ label: 'Invalid', tone: 'danger', explanation: job.error }];
   const states = [getRunState(job), getScheduleState(job)].filter((state) => state !== undefined);
   if (states.length > 0) return states;
-  return [{ label: job.nextDue === undefined ? 'Not scheduled' : 'Scheduled', tone: 'neutral' }];
+  if (job.nextDue !== undefined) return [{ label: 'Scheduled', tone: 'neutral' }];
+  if (job.lastRun) return [{ label: 'Not scheduled', tone: 'neutral' }];
+
+  const explanation = 'The backend knows no run of this job. After a data loss, the next run restores its status.';
+  return [{ label: 'Unknown', tone: 'neutral', explanation }];
 }
 
 export function getProblem(job: Job): JobState | undefined {

@@ -193,6 +193,11 @@ describe('a job', () => {
 
   it.each<[string, string, VisibleJob]>([
     ['whose interval has passed', 'Overdue', { ...createJob('shop:a', 'A.run', 60, 126, 'done'), intervalMs: 60_000 }],
+    [
+      'whose record was lost',
+      'Unknown',
+      { ...createJob('shop:a', 'A.run', 60, 1, 'done'), lastRun: undefined, nextDue: undefined },
+    ],
     ['whose run keeps the next one waiting', 'Hung or late', createRunningJob('shop:a', 10, 16, 'active')],
     ['that is always slow', 'Running', afterLongRun(createRunningJob('shop:a', 3_600, 400, 'active'))],
     [

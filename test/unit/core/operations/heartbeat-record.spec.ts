@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { findBlockingChains } from '../../../../lib/core/operations/blocking-chains.js';
+import { findOtherKeys } from '../../../../lib/core/operations/call-keys.js';
 import {
   fitRecord,
   type HeartbeatRecord,
@@ -42,6 +43,21 @@ describe('the heartbeat record', () => {
       }),
       SEED,
     );
+  });
+
+  test('is searched once for the other keys of all its holders', () => {
+    let reads = 0;
+    const holders = Array.from({ length: 1_000 }, (_, index) => ({
+      ...record.holders[0]!,
+      key: `key:${index}`,
+      get call() {
+        reads++;
+        return Math.floor(index / 2);
+      },
+    }));
+
+    expect(holders.map((holder) => findOtherKeys(holder, holders)).at(-1)).toEqual(['key:998']);
+    expect(reads).toBeLessThan(5 * holders.length);
   });
 
   test('a fitted record stays within the limit, round-trips, and counts what it omits', () => {

@@ -73,6 +73,30 @@ describe('jobs()', () => {
     },
   );
 
+  test('a listed job can be paused although the backend has lost its record', async () => {
+    const job = worker.locks.job('report', MINUTE);
+    await fleet.clock.advance(0);
+    expect(await operator.locks.pauseJob('report', { reason: 'Data loss' })).toBe(true);
+    await fleet.clock.advance(60_000);
+
+    let hasRun = false;
+    await fleet.finish(job.ring(() => void (hasRun = true)));
+    expect(hasRun).toBe(false);
+  });
+
+  test('a job whose timer is stopped stays forgotten, until the timer starts again', async () => {
+    let isStopped = true;
+    worker.locks.job('report', MINUTE).setTimerCheck(() => isStopped);
+    await fleet.clock.advance(0);
+    expect(await operator.locks.forgetJob('report')).toBe(true);
+    await fleet.clock.advance(120_000);
+    expect(await listKeys()).toEqual([]);
+
+    isStopped = false;
+    await fleet.clock.advance(60_000);
+    expect(await listKeys()).toEqual(['report']);
+  });
+
   test('a process whose jobs have stopped sends no requests, and does not undo forgetJob()', async () => {
     const jobs = ['a', 'b'].map((key) => worker.locks.job(key, MINUTE));
     await fleet.clock.advance(0);
