@@ -7,22 +7,27 @@
  * rxjs passes a value up through all levels, and an unsubscribe down, in one call stack. Several hundred locked levels
  * would overflow it, and rxjs reports that as an uncaught exception.
  *
- * So a step that is nested too deeply waits until the stack has unwound to the outermost step, which then runs it. All steps
- * keep their order, and end before the outermost one returns, so a synchronous source still stops at once.
+ * So if the stack is nearly full, a step waits until it has unwound to the outermost step, which then runs it. All steps keep
+ * their order, and end before the outermost one returns, so a synchronous source still stops at once.
+ *
+ * Operators can notice a postponed step: one that emits several values continues before the first has arrived. That is why
+ * the free stack decides, and not a fixed depth, which would also affect recursions that fit.
  */
 
 import { captureContext } from '../../core/async-context/root-context.js';
 
-/** Leaves most of the stack to the application's own operators. */
-const MAX_NESTED_STEPS = 50;
+/** A check takes microseconds, so shallow nesting has none. */
+const STEPS_PER_CHECK = 8;
+/** 256 KB, about a quarter of Node's stack, for the application's operators and the steps until the next check. */
+const RESERVED_STACK_SLOTS = 32_768;
 
 let depth = 0;
-/** Empty whenever no step is running. */
+let stackFiller: unknown[] | undefined;
 const postponed: (() => void)[] = [];
 
 /** Runs `step` in the current async context: at once, or else before the outermost enclosing step returns. */
 export function runTrampolined(step: () => void): void {
-  if (depth >= MAX_NESTED_STEPS || postponed.length > 0) {
+  if (mustPostpone()) {
     const runInContext = captureContext();
     postponed.push(() => runInContext(step));
     return;
@@ -33,8 +38,29 @@ export function runTrampolined(step: () => void): void {
   try {
     step();
   } finally {
-    if (depth === 1) runPostponed();
-    depth--;
+    try {
+      if (depth === 1) runPostponed();
+    } finally {
+      // Even the call above can overflow the stack. No later step would then be the outermost one.
+      depth--;
+    }
+  }
+}
+
+function mustPostpone(): boolean {
+  if (depth === 0) return false;
+  return postponed.length > 0 || (depth % STEPS_PER_CHECK === 0 && isStackNearlyFull());
+}
+
+/** Each argument of a call takes one slot of the stack. */
+function isStackNearlyFull(): boolean {
+  stackFiller ??= Array.from({ length: RESERVED_STACK_SLOTS });
+
+  try {
+    Reflect.apply(() => undefined, undefined, stackFiller);
+    return false;
+  } catch {
+    return true;
   }
 }
 

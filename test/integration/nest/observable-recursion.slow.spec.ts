@@ -56,7 +56,13 @@ class Tree {
   @Locked('tree')
   doubled(levels: number, source: Source): Observable<number> {
     const values = levels > 1 ? this.doubled(levels - 1, source) : source;
-    return levels % 45 === 0 ? values.pipe(concatMap((value) => [2 * value, 2 * value + 1])) : values;
+    return levels % 250 === 0 ? values.pipe(concatMap((value) => [2 * value, 2 * value + 1])) : values;
+  }
+
+  @Locked('tree')
+  expanded(levels: number, source: Source): Observable<number> {
+    const values = levels > 1 ? this.expanded(levels - 1, source) : of(0);
+    return levels === 2 ? values.pipe(concatMap(() => source)) : values;
   }
 
   @Locked('tree')
@@ -122,12 +128,20 @@ describe('a recursion through Observables', () => {
     expect(emitted).toEqual([1, 2]);
   }, 120_000);
 
+  it.each([30, 100])('passes each value of an operator through %i levels before the next is made', async (levels) => {
+    const steps: string[] = [];
+    const log = (step: string) => tap<number>((value) => steps.push(`${step} ${String(value)}`));
+
+    await lastValueFrom(tree.expanded(levels, range(1, 100).pipe(log('made'))).pipe(log('received'), take(2)));
+    expect(steps).toEqual(['made 1', 'received 1', 'made 2', 'received 2']);
+  });
+
   it('keeps the order if levels emit several values for one', async () => {
-    const values = await lastValueFrom(tree.doubled(270, range(0, 2)).pipe(toArray()));
+    const values = await lastValueFrom(tree.doubled(LEVELS, range(0, 2)).pipe(toArray()));
     expect(values).toEqual(Array.from({ length: 128 }, (_, i) => i));
   }, 120_000);
 
   it('runs the operators of every level under the lock', async () => {
-    expect(await lastValueFrom(tree.checked(200))).toBe(200);
+    expect(await lastValueFrom(tree.checked(LEVELS))).toBe(LEVELS);
   }, 120_000);
 });

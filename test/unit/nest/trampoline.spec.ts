@@ -5,6 +5,17 @@ function nest(levels: number, innermost: () => void): void {
   runTrampolined(() => (levels > 1 ? nest(levels - 1, innermost) : innermost()));
 }
 
+/** Nests steps until one is postponed. Only that one calls `onRun`. */
+function postpone(onRun: () => void): void {
+  let [hasRun, isPostponed] = [false, false];
+  runTrampolined(() => {
+    hasRun = true;
+    if (isPostponed) onRun();
+    else postpone(onRun);
+  });
+  isPostponed = !hasRun;
+}
+
 describe('runTrampolined()', () => {
   it('ends more nested steps than the stack has frames, before the outermost one returns', () => {
     let hasEnded = false;
@@ -15,7 +26,7 @@ describe('runTrampolined()', () => {
   it('does not let a shallow step overtake a postponed one', () => {
     const order: string[] = [];
     runTrampolined(() => {
-      nest(50, () => order.push('deep'));
+      postpone(() => order.push('deep'));
       nest(1, () => order.push('shallow'));
     });
     expect(order).toEqual(['deep', 'shallow']);
@@ -24,14 +35,29 @@ describe('runTrampolined()', () => {
   it('runs a postponed step in its own async context', () => {
     const storage = new AsyncLocalStorage<string>();
     let seen: string | undefined;
-    runTrampolined(() => storage.run('inner', () => nest(200, () => (seen = storage.getStore()))));
+    runTrampolined(() => storage.run('inner', () => postpone(() => (seen = storage.getStore()))));
     expect(seen).toBe('inner');
+  });
+
+  it('still works after the application has caught a stack overflow', () => {
+    const stepAtEveryDepth = (): void => {
+      try {
+        stepAtEveryDepth();
+      } catch {
+        runTrampolined(() => undefined);
+      }
+    };
+
+    let hasEnded = false;
+    stepAtEveryDepth();
+    nest(100_000, () => (hasEnded = true));
+    expect(hasEnded).toBe(true);
   });
 
   it('runs the postponed steps if the outermost one throws', () => {
     let hasEnded = false;
     const fail = (): void => {
-      nest(200, () => (hasEnded = true));
+      postpone(() => (hasEnded = true));
       throw new Error('The step has failed.');
     };
 
