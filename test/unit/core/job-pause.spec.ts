@@ -138,6 +138,24 @@ describe('a paused job', () => {
     expect(warnings).toEqual([expect.stringContaining('is invalid, or comes from a newer release')]);
   });
 
+  it.each(['a poll', 'a tick'])('stays paused if %s finds that the backend has lost the pause', async (finder) => {
+    const locker = await startProcess();
+    await operator.pauseJob('settle', REASON);
+    await tick(1, [locker]);
+    await loseFacts();
+    if (finder === 'a tick') await getJob(locker).ring(recorded());
+    await tick(2, [locker]);
+
+    expect(started).toEqual([]);
+    expect((await operator.jobStatus('settle')).paused).toEqual({ since: new Date(start), ...REASON });
+
+    await operator.resumeJob('settle');
+    await fixture.clock.advance(POLL_MS);
+    await loseFacts();
+    await tick(1, [locker]);
+    expect(started).toEqual([3, 4]);
+  });
+
   it('leaves no timer when its process closes', async () => {
     const locker = await startProcess();
     await operator.pauseJob('settle', REASON);
@@ -276,4 +294,8 @@ describe('pauseJob() and resumeJob()', () => {
 
 function readFacts() {
   return fixture.real.marks.read(getJobFactsKey('settle'));
+}
+
+async function loseFacts(): Promise<void> {
+  await fixture.real.marks.replace(getJobFactsKey('settle'), (await readFacts()).text, '{"v":1}');
 }
