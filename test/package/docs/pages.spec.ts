@@ -91,13 +91,13 @@ it('docs/README.md, from which the sidebar is built, lists every page', () => {
   expect(paths.filter((path) => !contents.includes(`](${path.slice('docs/'.length)})`))).toEqual([]);
 });
 
-it('the pages for users have at most 44,200 words in total, without "Known limits" and "Upgrading"', () => {
+it('the pages for users have at most 43,700 words in total, without "Known limits" and "Upgrading"', () => {
   const pages = pageNames.filter(
     (name) => name.startsWith('docs/') && !NOT_FOR_USERS.test(name) && !WORD_LIMITS.has(name),
   );
   const total = pages.reduce((sum, page) => sum + countWords(texts.get(page) ?? ''), 0);
   // If this fails, move a fact as "Where a fact belongs" in WRITING.md says. Do not make sentences denser.
-  expect(total).toBeLessThanOrEqual(44_200);
+  expect(total).toBeLessThanOrEqual(43_700);
 });
 
 it('the manual has at most 40 warning boxes', () => {
