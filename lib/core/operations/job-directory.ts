@@ -1,7 +1,6 @@
 import type { BackendClient } from '../backend/backend-client.js';
 import { isLockError } from '../contract/errors.js';
 import { JobFactsRepository } from '../recipes/once/job-facts.repository.js';
-import type { Job } from '../recipes/once/job.js';
 import { parseJobRecord } from '../recipes/once/job-record.js';
 import { toJobStatus } from '../recipes/once/job.status.js';
 import type { Clock, ClockTimer } from '../time/clock.js';
@@ -16,9 +15,15 @@ import type { JobInfo } from './lock-info.js';
  */
 const CHECK_INTERVAL_MS = 45_000;
 
+/** Tells whether this process still schedules a job. */
+interface JobState {
+  readonly signal: AbortSignal;
+  readonly isTimerStopped: boolean;
+}
+
 interface OwnJob {
   readonly entry: CatalogueEntry;
-  readonly job: Job;
+  readonly job: JobState;
 }
 
 /** Registers this Locker's jobs in the catalogue, in the background, and implements `jobs()` and `forgetJob()`. */
@@ -39,7 +44,7 @@ export class JobDirectory {
     this.#catalogue = new JobCatalogue(client);
   }
 
-  register(entry: CatalogueEntry, job: Job): void {
+  register(entry: CatalogueEntry, job: JobState): void {
     if (!this.client.backend.marks || this.#own.get(entry.key)?.job === job) return;
 
     this.#own.set(entry.key, { entry, job });

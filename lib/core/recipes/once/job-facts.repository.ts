@@ -34,7 +34,7 @@ export class JobFactsRepository {
     const facts = text === undefined ? {} : parseJobFacts(text);
     if (facts) return { facts, text, now };
 
-    const message = `The mark "${this.#markKey}" of this job is invalid, or comes from a newer release. Upgrade, or delete it from the backend, which also ends a pause of the job.`;
+    const message = `The mark "${this.#markKey}" of this job is invalid, or comes from a newer release. Upgrade, or delete it from the backend, which can end a pause of the job.`;
     throw new LockBackendError(message, { key: this.key, outcome: 'not-applied' });
   }
 
