@@ -169,8 +169,10 @@ export function describeLocks(fleet: Fleet, { hasQueue }: { readonly hasQueue: b
       expect(ticks).toEqual([FIRST_TICK]);
 
       const { lastRun, running, nextDue } = await observer.call('jobStatus', key);
+      // The release does not report the process of a run.
+      const { startedAt, endedAt } = (await runner.call('jobStatus', key)).lastRun!;
       expect({ lastRun, running, nextDue }).toEqual({
-        lastRun: { ...(await runner.call('jobStatus', key)).lastRun, tick: toIsoString(FIRST_TICK), outcome: 'done' },
+        lastRun: expect.objectContaining({ startedAt, endedAt, tick: toIsoString(FIRST_TICK), outcome: 'done' }),
         running: undefined,
         nextDue: toIsoString(nextTick),
       });
