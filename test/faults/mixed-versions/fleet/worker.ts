@@ -23,7 +23,12 @@ export interface Caller {
 
 /** A `JobStatus` after JSON serialization. */
 interface SerializedJobStatus {
-  readonly lastRun?: { readonly tick?: string; readonly outcome: string };
+  readonly lastRun?: {
+    readonly tick?: string;
+    readonly outcome: string;
+    readonly startedAt: string;
+    readonly endedAt?: string;
+  };
   readonly running?: { readonly tick?: string };
   readonly nextDue?: string;
 }
