@@ -19,9 +19,10 @@ import { assertKnownOptions, parseBoolean } from '../../core/contract/option-che
 import { type Clock, systemClock } from '../../core/time/clock.js';
 import { deadlineOf } from '../../core/contract/deadline.js';
 import { LockOptionsError } from '../../core/contract/errors.js';
-import { nextPermitAt, permitLimit } from '../../core/backend/permits.js';
+import { nextPermitAt } from '../../core/backend/permits.js';
 import { YoungMap } from '../../core/util/young-map.js';
 import { checkEnvironment } from './environment.check.js';
+import { type Holder, Holders } from './memory.holders.js';
 import { MemoryMarks } from './memory.marks.js';
 
 /** Options of {@link memory}. */
@@ -66,19 +67,9 @@ export function isSingleProcess(backend: LockBackend): boolean {
 
 interface Entry {
   readonly mode: LockMode;
-  holders: Holder[];
+  readonly holders: Holders;
   /** The highest fencing token that may have been used. */
   lastToken: number;
-}
-
-interface Holder {
-  /** `undefined` if the holder has released the key, but still counts until `minHold` has passed. */
-  owner: string | undefined;
-  /** When the holder expires, in monotonic ms. */
-  endsAt: number;
-  /** The requested permit limit, or `Infinity` if there is none. */
-  readonly permits: number;
-  readonly hold: Hold;
 }
 
 /** A pending call of `freed()`. */
@@ -120,7 +111,7 @@ export class MemoryBackend implements LockBackend {
     const now = this.#clock.mono();
     const entry = this.#getLiveEntry(key, now);
     // A repeated request gets the same hold.
-    const holder = entry?.mode === mode ? findHolder(entry, owner) : undefined;
+    const holder = entry?.mode === mode ? entry.holders.find(owner) : undefined;
     if (holder) return Promise.resolve(holder.hold);
     const remainingMs = this.#getWaitMs(key, entry, request, now);
     return Promise.resolve(remainingMs === undefined ? this.#grant(request, entry, now) : { busy: true, remainingMs });
@@ -152,14 +143,14 @@ export class MemoryBackend implements LockBackend {
 
   async abandon(key: string, owner: string): Promise<void> {
     const entry = this.#getLiveEntry(key, this.#clock.mono());
-    const hold = entry && findHolder(entry, owner)?.hold;
+    const hold = entry?.holders.find(owner)?.hold;
     await hold?.release({ used: hold.count });
   }
 
   inspect(key: string): Promise<StoredHold[]> {
     const now = this.#clock.mono();
     const entry = this.#getLiveEntry(key, now);
-    const holds = entry?.holders.map(({ owner, hold, endsAt }) => ({
+    const holds = entry?.holders.list().map(({ owner, hold, endsAt }) => ({
       mode: entry.mode,
       token: owner === undefined ? undefined : hold.first,
       remainingMs: endsAt - now,
@@ -175,22 +166,30 @@ export class MemoryBackend implements LockBackend {
   #getLiveEntry(key: string, now: number): Entry | undefined {
     const entry = this.#entries.get(key);
     if (entry === undefined) return undefined;
-    entry.holders = entry.holders.filter(({ endsAt }) => now < endsAt);
-    if (entry.holders.length > 0) return entry;
+    entry.holders.dropExpired(now);
+    if (entry.holders.size > 0) return entry;
     this.#tokenFloor = Math.max(this.#tokenFloor, entry.lastToken);
     this.#entries.delete(key);
     return undefined;
   }
 
   /** Returns how long the request must wait if nobody releases or renews, or `undefined` if it can be granted now. */
-  #getWaitMs(key: string, entry: Entry | undefined, { mode, permits }: Wish, now: number): number | undefined {
+  #getWaitMs(
+    key: string,
+    entry: Entry | undefined,
+    { mode, permits = Infinity }: Wish,
+    now: number,
+  ): number | undefined {
     // Shared requests wait behind an exclusive waiter, which would otherwise starve.
     const isBehindWaiter = mode === 'shared' && this.#hasExclusiveWaiter(key);
     if (entry === undefined) return isBehindWaiter ? 0 : undefined;
     const mayShare = mode === 'shared' && entry.mode === 'shared' && !isBehindWaiter;
+    if (mayShare && entry.holders.size < Math.min(permits, entry.holders.limit)) return undefined;
+
+    const holders = entry.holders.list();
     const availableAt = mayShare
-      ? nextPermitAt(entry.holders, permits ?? Infinity, now)
-      : Math.max(...entry.holders.map(({ endsAt }) => endsAt));
+      ? nextPermitAt(holders, permits, now)
+      : Math.max(...holders.map(({ endsAt }) => endsAt));
     return availableAt > now ? availableAt - now : undefined;
   }
 
@@ -198,26 +197,26 @@ export class MemoryBackend implements LockBackend {
     const { key, owner, mode, leaseMs, turns, permits = Infinity } = request;
     const entry = existing ?? this.#addEntry(key, mode, now);
     const first = this.#nextToken(entry.lastToken);
-    const limit = permitLimit(entry.holders, permits);
+    const { limit } = entry.holders;
     const isReader = mode === 'shared' && request.permits === undefined;
     const hold: Hold = {
       first: BigInt(first),
       count: turns,
       deadline: deadlineOf(now, leaseMs),
       permits: limit < permits ? limit : undefined,
-      renew: (renewedMs) => Promise.resolve(this.#renew(holder, renewedMs)),
+      renew: (renewedMs) => Promise.resolve(this.#renew(entry, holder, renewedMs)),
       release: (how) => this.#release(key, entry, holder, how),
       ...(isReader && { admits: () => Promise.resolve(!this.#hasExclusiveWaiter(key)) }),
     };
     const holder: Holder = { owner, endsAt: now + leaseMs, permits, hold };
-    entry.holders.push(holder);
+    entry.holders.add(holder);
     entry.lastToken = first + turns - 1;
     return hold;
   }
 
   #addEntry(key: string, mode: LockMode, now: number): Entry {
     if (this.#entries.size >= this.#nextSweepSize) this.#sweep(now);
-    const entry: Entry = { mode, holders: [], lastToken: this.#tokenFloor };
+    const entry: Entry = { mode, holders: new Holders(), lastToken: this.#tokenFloor };
     this.#entries.set(key, entry);
     return entry;
   }
@@ -227,18 +226,17 @@ export class MemoryBackend implements LockBackend {
     return Math.max(lastToken + 1, Math.floor(this.#clock.wall() * 1000));
   }
 
-  #renew(holder: Holder, leaseMs: number): number | false {
+  #renew(entry: Entry, holder: Holder, leaseMs: number): number | false {
     const now = this.#clock.mono();
     if (!isHolding(holder, now)) return false;
-    holder.endsAt = now + leaseMs;
+    entry.holders.renew(holder, now + leaseMs);
     return deadlineOf(now, leaseMs);
   }
 
   #release(key: string, entry: Entry, holder: Holder, { used, keepMs = 0 }: ReleaseRequest): Promise<boolean> {
     const now = this.#clock.mono();
     if (!this.#getLiveEntry(key, now) || !isHolding(holder, now)) return Promise.resolve(false);
-    holder.owner = undefined;
-    holder.endsAt = now + keepMs;
+    entry.holders.release(holder, now, keepMs);
     // A shared holder cannot return its unused tokens, because another holder may already have higher ones.
     if (entry.mode === 'exclusive') entry.lastToken -= holder.hold.count - used;
     // Removes the entry if that was its last holder.
@@ -267,10 +265,6 @@ export class MemoryBackend implements LockBackend {
     for (const key of this.#entries.keys()) this.#getLiveEntry(key, now);
     this.#nextSweepSize = Math.max(MIN_SWEEP_SIZE, 2 * this.#entries.size);
   }
-}
-
-function findHolder({ holders }: Entry, owner: string): Holder | undefined {
-  return holders.find((holder) => holder.owner === owner);
 }
 
 /** A hold that has expired or been released must not affect the key, which may have another holder by now. */
