@@ -10,7 +10,7 @@ export interface Holder {
   readonly hold: Hold;
 }
 
-/** The holders of one key. A grant, a renewal and a release take constant time, however many holders there are. */
+/** The holders of one key. A grant, a renewal or a release looks at the other holders only if one of them may have expired. */
 export class Holders {
   /** By owner. A holder that has released the key is its own index, because its owner may acquire the key again. */
   readonly #holders = new Map<string | Holder, Holder>();
