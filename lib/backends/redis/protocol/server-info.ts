@@ -19,11 +19,16 @@ export interface EvictionRisk {
 
 /** The reply of one server. It has no fields if the server has refused the command. */
 export class ServerInfo {
+  /** Not a getter, because each grant reads it. */
+  readonly isReadOnlyReplica: boolean;
+
   constructor(
     private readonly text: string,
     /** Whether the user's ACL forbids INFO. */
     private readonly isDenied = false,
-  ) {}
+  ) {
+    this.isReadOnlyReplica = this.get('slave_read_only') === '1';
+  }
 
   /** Returns an empty string if the server does not report the field. */
   get(name: string): string {
@@ -33,10 +38,6 @@ export class ServerInfo {
   /** Identifies the server's process. */
   get runId(): string {
     return this.get('run_id');
-  }
-
-  get isReadOnlyReplica(): boolean {
-    return this.get('slave_read_only') === '1';
   }
 
   /** Includes a replica that has lost its link, for which a master keeps its backlog. */
