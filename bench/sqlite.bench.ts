@@ -5,6 +5,8 @@ import type { Benchmark, Measure } from './support/benchmark.js';
 import { runInChild } from './support/child.js';
 import { barePairs, lockedPairs } from './sqlite.work.js';
 
+const LOCKED = 'acquire + release';
+
 async function withTemporaryFile<T>(work: (file: string) => Promise<T>): Promise<T> {
   const folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-bench-'));
   try {
@@ -22,8 +24,9 @@ const measureLocked: Measure = ({ ms }) =>
 export const sqliteUncontended: Benchmark = {
   name: 'SQLite, one process, one uncontended key',
   settings: 'the same table, WAL, synchronous = NORMAL, file in the temporary folder',
+  ownCases: [LOCKED],
   cases: {
     'bare INSERT + DELETE': measureBare,
-    'acquire + release': measureLocked,
+    [LOCKED]: measureLocked,
   },
 };

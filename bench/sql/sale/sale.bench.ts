@@ -72,6 +72,7 @@ export function sqlSale(engine: SqlEngine): Benchmark {
       `long handover: a handOver.time of ${String(LONG_HANDOVER_MS)} ms; ` +
       'read: another product, through the same pool; checks the stock, the orders and the result of every call',
     better: 'more',
+    ownCases: [CASES.locked, CASES.batch],
     around: (runRounds) =>
       withContest(engine, (started) => {
         contest = started;
