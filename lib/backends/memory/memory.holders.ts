@@ -14,8 +14,8 @@ export interface Holder {
 export class Holders {
   /** By owner. A holder that has released the key is its own index, because its owner may acquire the key again. */
   readonly #holders = new Map<string | Holder, Holder>();
-  /** The number of holders for each permit limit. */
-  readonly #limitCounts = new Map<number, number>();
+  /** The number of holders for each permit limit. Most keys have none. */
+  #limitCounts: Map<number, number> | undefined;
   /** No holder expires before this time. */
   #nextExpiry = Infinity;
 
@@ -25,7 +25,7 @@ export class Holders {
 
   /** The smallest permit limit of all holders. */
   get limit(): number {
-    return Math.min(...this.#limitCounts.keys());
+    return this.#limitCounts ? Math.min(...this.#limitCounts.keys()) : Infinity;
   }
 
   find(owner: string): Holder | undefined {
@@ -38,7 +38,7 @@ export class Holders {
 
   add(holder: Holder): void {
     this.#holders.set(holder.owner ?? holder, holder);
-    this.#limitCounts.set(holder.permits, (this.#limitCounts.get(holder.permits) ?? 0) + 1);
+    this.#countLimit(holder, 1);
     this.#nextExpiry = Math.min(this.#nextExpiry, holder.endsAt);
   }
 
@@ -67,8 +67,14 @@ export class Holders {
 
   #remove(holder: Holder): void {
     this.#holders.delete(holder.owner ?? holder);
-    const remaining = (this.#limitCounts.get(holder.permits) ?? 0) - 1;
-    if (remaining > 0) this.#limitCounts.set(holder.permits, remaining);
-    else this.#limitCounts.delete(holder.permits);
+    this.#countLimit(holder, -1);
+  }
+
+  #countLimit({ permits }: Holder, change: 1 | -1): void {
+    if (permits === Infinity) return;
+    const counts = (this.#limitCounts ??= new Map<number, number>());
+    const count = (counts.get(permits) ?? 0) + change;
+    if (count > 0) counts.set(permits, count);
+    else counts.delete(permits);
   }
 }
