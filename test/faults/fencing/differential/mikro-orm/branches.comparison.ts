@@ -168,13 +168,22 @@ async function observe(
   return { error, ...rows };
 }
 
+/**
+ * The second error is the database's. It comes first if a branch creates a tag in the microtasks between the guard's last
+ * step and MikroORM's reading of the collection, because the flush then links a tag that it has not inserted.
+ */
+const COLLECTION_REFUSALS = [
+  /changed the collection `(?:tags|orders)`/,
+  /foreign key constraint "orders_tags_tag_id_foreign"/,
+];
+
 /** Returns the first difference, as text. */
 export async function compare(setup: Setup, program: Program): Promise<string[]> {
   const history: Change[] = [];
   const actual = await observe(setup, () => setup.app.run(() => runBranches(setup, program, history)));
   // A change to a many-to-many collection that is being written may be refused. Then nothing must be stored.
   const changesTags = history.filter(([name]) => name.startsWith('tags')).length > 1;
-  const isRefused = changesTags && /changed the collection `(?:tags|orders)`/.test(actual.error ?? '');
+  const isRefused = changesTags && COLLECTION_REFUSALS.some((refusal) => refusal.test(actual.error ?? ''));
   const expected = await observe(setup, () =>
     isRefused ? Promise.reject(new Error(actual.error)) : setup.em.fork().transactional(() => replay(setup, history)),
   );
