@@ -8,6 +8,7 @@ import { getFields } from '../../check/result-rows.js';
 import type { Methods } from '../../transaction/client/transaction-client.js';
 import { UnitOfWork } from '../../transaction/scope/unit-of-work.js';
 import { IN_FAILED_TRANSACTION, toQueryError } from '../../transaction/statements/doomed-query.js';
+import { createLateQueryError } from '../../transaction/transaction.errors.js';
 import { watchLateQuery } from '../late-query.js';
 
 /** The message of Knex, which MikroORM 6 uses. */
@@ -37,6 +38,14 @@ function watchStatement(args: unknown[], execute: Method): unknown {
 
 /** Knex sends the statements of a savepoint itself. */
 function watchSavepoint(args: unknown[], run: Method): unknown {
-  const isSavepointOfUnit = getFields(args[1])['ctx'] !== undefined && UnitOfWork.current() !== undefined;
-  return isSavepointOfUnit ? watchLateQuery(run(...args), LATE_QUERY) : run(...args);
+  const parent = getFields(args[1])['ctx'];
+  if (parent === undefined || UnitOfWork.current() === undefined) return run(...args);
+  return watchLateQuery(refuseAfterRollback(run(...args), parent), LATE_QUERY);
+}
+
+/** With Kysely 0.29.10, MikroORM reports success for a savepoint whose transaction has been rolled back. */
+async function refuseAfterRollback(savepoint: unknown, parent: unknown): Promise<unknown> {
+  const result = await savepoint;
+  if (getFields(parent)['isRolledBack'] === true) throw createLateQueryError();
+  return result;
 }
