@@ -61,7 +61,7 @@ export const PLAN: readonly PlanEntry[] = [
   entry('redis-exclusive-10000', { rounds: 1 }),
   entry('postgres-exclusive-10000', { rounds: 1 }),
   entry('postgres-shared-10000', { rounds: 1 }),
-  // Each use takes the median of its own runs.
+  // Each use repeats its own runs.
   entry('growth', { rounds: 1 }),
   entry('redisson'),
   entry('curator', { packages: ['node-zookeeper-client'] }),
