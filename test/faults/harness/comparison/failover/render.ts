@@ -44,8 +44,8 @@ export function renderSentence(comparison: FailoverComparison): string {
   const formatTotals = (contenders: readonly Contender[], procedure: Procedure): string =>
     formatRange(contenders.map((contender) => sum(listValues(comparison, procedure, contender, 'secondHolders'))));
   return [
-    `In ${ROUNDS} [planned Sentinel failovers](docs/reference/faults.md#a-planned-sentinel-failover), a key had a second holder **${formatTotals([withDefaults], plain)} times** with this library`,
-    `(from a URL or \`connection\`), and ${formatTotals(PEERS, plain)} times with each of redlock, redis-semaphore and Verrou, or ${formatTotals(PEERS, writesPaused)} times if you pause the writes first`,
+    `In ${ROUNDS} [planned Sentinel failovers](docs/reference/faults.md#a-planned-sentinel-failover), a key had a second holder **${formatTotals([withDefaults], plain)} times** with this library,`,
+    `and ${formatTotals(PEERS, plain)} times with each of redlock, redis-semaphore and Verrou, or ${formatTotals(PEERS, writesPaused)} times if you pause the writes first`,
     '(`npm run faults -- --compare failover`).',
   ].join('\n');
 }

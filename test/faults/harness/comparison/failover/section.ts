@@ -15,11 +15,10 @@ holds that key. The second table shows the same failover with the
 
 const LIMITS = `### Limits of this measurement
 
-- The row of \`redis({ client })\` shows version 1.10.0, which sent its locks through that client.
 - The counts depend on the traffic. A key is at risk if it is granted between the promotion and the switch, and is still
   held afterwards. Shorter holds, less contention, more frequent extensions and an overloaded machine give fewer second holders.
 - A lost lock does not count as a second holder if its holder is notified first. nestjs-locked renews less often than the
-  other libraries do here, so "Notified" misses more of the losses of \`redis({ client })\`.
+  other libraries do here, so "Notified" can miss more of its losses.
 - All servers are on one machine, so the replica hardly lags. With a lagging replica, a blocked event loop or a process
   that starts during the failover, [nestjs-locked can have two holders too](../operations/maintenance.md#redis-sentinel).
 - A crash of the master is not announced, and can lose a lock of any of these libraries.
