@@ -21,7 +21,7 @@ libraries issue no fencing tokens, so the last column has no counterpart.`;
 const LIMIT = `No lock alone can stop a write that is already on its way (late-write), or keep a key that an administrator deletes
 (admin-deletes). Only [fencing](fencing.md) protects the data then. An ordinary pause can also hit such a write
 by chance. After a lost key, a race between the next extension and the next waiter decides, so these counts vary.
-After a restart without data (amnesia), nestjs-locked [pauses its grants](../backends/redis.md#when-a-lock-is-lost) instead.`;
+After a restart without data (amnesia), the holders of nestjs-locked [restore their locks](../backends/redis.md#when-a-lock-is-lost).`;
 
 const LIVENESS = `**Injections in which the holder was notified of a loss / the longest time in which nobody worked** (median, in ms). A holder
 should be notified if it has lost its key and is still alive, and should otherwise be left to finish.`;
