@@ -12,7 +12,7 @@ export interface Holder {
 
 /** The holders of one key. A grant, a renewal or a release looks at the other holders only if one of them may have expired. */
 export class Holders {
-  /** By owner. A holder that has released the key is its own index, because its owner may acquire the key again. */
+  /** By owner. After a release with `minHold`, the map's key is the holder itself, because the owner may acquire again. */
   readonly #holders = new Map<string | Holder, Holder>();
   /** The number of holders for each permit limit. Most keys have none. */
   #limitCounts: Map<number, number> | undefined;
