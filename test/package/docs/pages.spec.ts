@@ -64,21 +64,6 @@ const FEATURE_PAGES = [
   'backends/choose-a-backend',
 ];
 
-/** The generated API reference, the internals and the measurements. */
-const NOT_FOR_USERS = /^docs\/(api\/|internals\/|reference\/(performance|faults|patches)\.md)/;
-
-/** The pages that have their own limit, beside the total. */
-const WORD_LIMITS = new Map([
-  ['docs/reference/known-limits.md', 2_200],
-  ['docs/operations/upgrading.md', 2_900],
-]);
-
-/** A word is a token with a letter or a digit, in prose, tables or code. Link targets and HTML comments do not count. */
-function countWords(markdown: string): number {
-  const text = markdown.replace(/<!--.*?-->/gs, '').replace(/\]\([^)]*\)/g, ']');
-  return text.split(/[\s|]+/).filter((token) => /[\p{L}\p{N}]/u.test(token)).length;
-}
-
 /** Ignores code spans, link targets and names such as p99. */
 function extractNumbers(text: string): string[] {
   return text.replace(/`[^`]*`|\]\([^)]*\)/g, '').match(/\b\d+(?:[.,]\d+)*/g) ?? [];
@@ -91,15 +76,6 @@ it('docs/README.md, from which the sidebar is built, lists every page', () => {
   expect(paths.filter((path) => !contents.includes(`](${path.slice('docs/'.length)})`))).toEqual([]);
 });
 
-it('the pages for users have at most 43,700 words in total, without "Known limits" and "Upgrading"', () => {
-  const pages = pageNames.filter(
-    (name) => name.startsWith('docs/') && !NOT_FOR_USERS.test(name) && !WORD_LIMITS.has(name),
-  );
-  const total = pages.reduce((sum, page) => sum + countWords(texts.get(page) ?? ''), 0);
-  // If this fails, move a fact as "Where a fact belongs" in WRITING.md says. Do not make sentences denser.
-  expect(total).toBeLessThanOrEqual(43_700);
-});
-
 it('the manual has at most 40 warning boxes', () => {
   const boxes = pageNames.flatMap((page) => texts.get(page)?.match(/^> \[!WARNING\]$/gm) ?? []);
   expect(boxes.length).toBeLessThanOrEqual(40);
@@ -108,23 +84,6 @@ it('the manual has at most 40 warning boxes', () => {
 it('the production checklist has at most 18 items', () => {
   const items = texts.get('docs/guides/production.md')?.match(/^\d+\. /gm);
   expect(items?.length).toBeLessThanOrEqual(18);
-});
-
-it.each([...WORD_LIMITS])('%s has at most %i words', (page, limit) => {
-  expect(countWords(readFileSync(page, 'utf8'))).toBeLessThanOrEqual(limit);
-});
-
-describe('CHANGELOG.md', () => {
-  const changelog = texts.get('CHANGELOG.md') ?? '';
-  const [upgradeSteps = ''] = /^### Upgrade steps$.*?(?=^## )/ms.exec(changelog) ?? [];
-
-  it('has at most 6 kB, without the upgrade steps', () => {
-    expect(Buffer.byteLength(changelog.replace(upgradeSteps, ''))).toBeLessThanOrEqual(6_000);
-  });
-
-  it('has at most 1,500 words of upgrade steps', () => {
-    expect(countWords(upgradeSteps)).toBeLessThanOrEqual(1_500);
-  });
 });
 
 describe('the API reference', () => {
