@@ -127,12 +127,12 @@ export class LocalActivity {
   }
 
   /**
-   * Returns the waits that began by the monotonic time `latest`. Candidates for leadership are left out: they wait for
-   * as long as the leader runs, and a standby process should write nothing.
+   * Returns the waits that began by the monotonic time `latest`. Standbys are left out: they wait for as long as the
+   * leader or the job runs, and a standby process should write nothing.
    */
   #getWaits(latest: number): Wait[] {
     const waits = this.getQueues().flatMap((queue): Wait[] => {
-      const [oldest, ...others] = queue.waitingCallers.filter(({ settings }) => settings.role !== 'leader');
+      const [oldest, ...others] = queue.waitingCallers.filter(({ settings }) => !settings.isStandby);
       return oldest && oldest.since <= latest ? [{ key: queue.storeKey, waiters: [oldest, ...others] }] : [];
     });
     return waits.sort((a, b) => a.waiters[0].since - b.waiters[0].since);

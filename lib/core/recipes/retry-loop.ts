@@ -4,7 +4,10 @@ import type { HeldLease } from '../lease/held-lease.js';
 import { sleep } from '../time/retry.js';
 
 /** Requests a lock, and waits until it is granted, the signal aborts or `waitMs` (default: 24 h) has passed. */
-export type Candidacy = (signal: AbortSignal, waitMs?: number) => Promise<HeldLease>;
+export type Candidacy = (
+  signal: AbortSignal,
+  options: { readonly waitMs?: number | undefined; readonly isStandby?: boolean },
+) => Promise<HeldLease>;
 
 /** The codes of errors that a retry cannot fix. */
 const PERMANENT_ERROR_CODES = new Set(['LOCK_OPTIONS', 'LOCK_KEY', 'LOCK_USAGE']);
@@ -29,7 +32,7 @@ export class RetryLoop {
    * stop signal aborted.
    */
   async acquire(candidacy: Candidacy): Promise<HeldLease | undefined> {
-    const lease = await this.retry(() => candidacy(this.stopSignal));
+    const lease = await this.retry(() => candidacy(this.stopSignal, { isStandby: true }));
     if (!lease || !this.stopSignal.aborted) return lease;
     await lease.releaseUnused();
     return undefined;

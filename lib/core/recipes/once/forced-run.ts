@@ -54,7 +54,7 @@ async function acquire({ definition, stopSignal }: JobRuntime, options: RunNowOp
   const links = [stopSignal, signal].map((source) => forwardAbort(source, wait));
 
   try {
-    return await definition.candidacy(wait.signal, options.wait === undefined ? undefined : waitMs);
+    return await definition.candidacy(wait.signal, { waitMs: options.wait === undefined ? undefined : waitMs });
   } catch (error) {
     stopSignal.throwIfAborted();
     throw error;

@@ -1,5 +1,5 @@
 import { hostname } from 'node:os';
-import { LockBackendError, type LockBackend, Locker, LockOptionsError } from '../../../../lib/core/index.js';
+import { every, LockBackendError, type LockBackend, Locker, LockOptionsError } from '../../../../lib/core/index.js';
 import { getSlotKey, SLOT_COUNT_KEY } from '../../../../lib/core/operations/record-keys.js';
 import { appliedButFails, delayReply, fails } from '../../../support/core/faulty-backend.js';
 import { watch } from '../../../support/core/fixture.js';
@@ -62,6 +62,24 @@ describe('list() and inspect()', () => {
     await fleet.clock.advance(60_000);
     expect(holder.backend.count('readMark') + holder.backend.count('replaceMark')).toBe(0);
     expect((await holder.locks.inspect('feed')).holders).toMatchObject([{ instance: 'operator', role: 'leader' }]);
+  });
+
+  test('the standby of a running job is no waiter and writes nothing, but a caller that runs the job now is one', async () => {
+    const standby = fleet.start('standby');
+    const [running, waiting] = [holder, standby].map(({ locks }) => locks.job('report', every(180_000)));
+    watch(running!.ring(() => new Promise(() => undefined)));
+    await fleet.clock.advance(0);
+    const tick = watch(waiting!.ring(() => undefined));
+    await fleet.clock.advance(0);
+    const writes = standby.backend.count('replaceMark');
+
+    await fleet.clock.advance(10_000);
+    expect((await operator.locks.list()).locks).toMatchObject([{ holders: [{ role: 'job' }], waiting: 0 }]);
+    expect([tick.state, standby.backend.count('replaceMark')]).toEqual(['pending', writes]);
+
+    watch(waiting!.runNow(() => undefined));
+    await fleet.clock.advance(VISIBLE_MS);
+    expect((await operator.locks.inspect('report')).waiters).toMatchObject([{ instance: 'standby', count: 1 }]);
   });
 
   test('a process stops writing, and leaves no timer, after its last long lock', async () => {
