@@ -47,19 +47,21 @@ export const resumeJob: Command = {
   operands: '<key>',
   summary: 'Resume a paused job',
   description: [
-    'Ends the pause of a job. If ticks have become due during the pause, the latest one runs once. The command does not wait for that run.',
+    'Ends the pause of a job. If ticks have become due during the pause, the latest one runs once, unless you pass --skip. The command does not wait for that run.',
   ],
-  flags: JSON_FLAG,
-  examples: ['nightly-report --namespace shop'],
+  flags: { skip: { help: 'Do not run a tick of the pause. The job waits for its next tick' }, ...JSON_FLAG },
+  examples: ['nightly-report --namespace shop', 'nightly-report --skip --namespace shop'],
   exitCodes: { [EXIT.ok]: 'The job is not paused', [EXIT.problem]: UNKNOWN_JOB },
 
   async execute(args, { stdout }) {
     const key = args.getKey();
     const target = new Target(args);
-    const wasPaused = await changeJob(target, key, (locker) => locker.resumeJob(key));
+    const skip = args.isSet('skip');
+    const wasPaused = await changeJob(target, key, (locker) => locker.resumeJob(key, { skip }));
 
     const job = describeJob(target, key);
     if (args.isSet('json')) stdout.json({ key: target.getFullKey(key), isPaused: false, wasPaused });
+    else if (wasPaused && skip) stdout.paragraph(`Resumed ${job}. It waits for its next tick.`);
     else if (wasPaused) stdout.paragraph(`Resumed ${job}. If it has missed ticks, the latest one runs once.`);
     else stdout.paragraph(`The job ${job} is not paused.`);
     return EXIT.ok;

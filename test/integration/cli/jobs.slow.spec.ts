@@ -129,6 +129,21 @@ describe('pause-job and resume-job', () => {
     expect(await getJson('resume-job', 'report')).toEqual({ key, isPaused: false, wasPaused: false });
   });
 
+  it('resume-job --skip settles the ticks of the pause', async () => {
+    const { locker, cli } = await startJob('skip');
+    const job = locker.job('frequent', every(1));
+    await job.syncSchedule();
+    await locker.pauseJob('frequent', { reason: 'Migration' });
+    const resumed = await cli('resume-job', 'frequent', '--skip');
+    expect(resumed).toMatchObject({ code: 0, stdout: expect.stringMatching(/waits\s+for\s+its\s+next\s+tick/) });
+
+    const { nextDue: before } = await locker.jobStatus('frequent');
+    await job.syncSchedule();
+    const { nextDue, paused } = await locker.jobStatus('frequent');
+    expect(paused).toBeUndefined();
+    expect(Number(nextDue)).toBeGreaterThan(Number(before));
+  });
+
   it.each([[['pause-job', '--reason', 'Typo']], [['resume-job']]])(
     '%j exits with 1 for an unknown job',
     async (args) => {

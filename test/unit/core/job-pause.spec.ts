@@ -250,7 +250,122 @@ describe('a resumed job', () => {
   });
 });
 
+describe('a job that is resumed with `skip`', () => {
+  const getStatus = (minutes: number) => ({
+    paused: undefined,
+    overdueMs: 0,
+    nextDue: new Date(start + minutes * MINUTE),
+  });
+
+  it('runs no tick of the pause, is not overdue, and runs its next tick', async () => {
+    const lockers = [await startProcess(), await startProcess()];
+    await operator.pauseJob('settle', REASON);
+    await tick(3, lockers);
+    await expect(operator.resumeJob('settle', { skip: true })).resolves.toBe(true);
+    await fixture.clock.advance(POLL_MS);
+    expect(await operator.jobStatus('settle')).toMatchObject({ ...getStatus(4), lastRun: undefined });
+
+    await tick(1, lockers);
+    expect(started).toEqual([4]);
+    expect(events).not.toContain('missed');
+  });
+
+  it('is not caught up by a process that starts afterwards', async () => {
+    await (await startProcess()).close();
+    await operator.pauseJob('settle', REASON);
+    await fixture.clock.advance(2.5 * MINUTE);
+    await operator.resumeJob('settle', { skip: true });
+    await startProcess();
+
+    expect(started).toEqual([]);
+    expect(await operator.jobStatus('settle')).toMatchObject(getStatus(3));
+  });
+
+  it('lets a current run record its end, and skips the tick that waits behind it', async () => {
+    const locker = await startProcess();
+    const end = gate();
+    await fixture.clock.advance(MINUTE);
+    const running = getJob(locker).ring(recorded(() => end.opened));
+    await fixture.settle();
+    await operator.pauseJob('settle', REASON);
+    await fixture.clock.advance(MINUTE);
+    const waiting = getJob(locker).ring(recorded());
+    await operator.resumeJob('settle', { skip: true });
+    end.open();
+    await Promise.all([running, waiting]);
+
+    expect(started).toEqual([1]);
+    expect(await operator.jobStatus('settle')).toMatchObject({ ...getStatus(3), lastRun: { outcome: 'done' } });
+  });
+
+  it('does not take over the run of a dead process', async () => {
+    const [dying, standby] = [await startProcess(), await startProcess()];
+    await fixture.clock.advance(MINUTE);
+    void getJob(dying).ring(recorded(never));
+    await fixture.settle();
+    void getJob(standby).ring(recorded());
+    await operator.pauseJob('settle', REASON);
+    (dying.backend as FaultyBackend).always.renew = never;
+    await fixture.clock.advance(30_000);
+    await operator.resumeJob('settle', { skip: true });
+    await fixture.clock.advance(POLL_MS);
+
+    expect(started).toEqual([1]);
+    expect(await operator.jobStatus('settle')).toMatchObject({ ...getStatus(2), running: undefined });
+  });
+
+  it('skips nothing if it was not paused', async () => {
+    const locker = await startProcess();
+    await fixture.clock.advance(MINUTE);
+    await expect(operator.resumeJob('settle', { skip: true })).resolves.toBe(false);
+    await getJob(locker).ring(recorded());
+
+    expect(started).toEqual([1]);
+  });
+});
+
+describe('resumeJob() with the pause that its caller has seen', () => {
+  async function pauseAndRead() {
+    await operator.pauseJob('settle', REASON);
+    return (await operator.jobStatus('settle')).paused;
+  }
+
+  it('ends that pause', async () => {
+    await startProcess();
+
+    await expect(operator.resumeJob('settle', { pause: await pauseAndRead() })).resolves.toBe(true);
+    expect((await operator.jobStatus('settle')).paused).toBeUndefined();
+  });
+
+  it.each([
+    ['has the same reason, and began in the same millisecond', true, REASON],
+    ['has only replaced the reason', false, { reason: 'Restoring a backup' }],
+  ])('leaves a newer pause that %s, and skips nothing', async (_, isResumed, newer) => {
+    const locker = await startProcess();
+    const pause = await pauseAndRead();
+    if (isResumed) await operator.resumeJob('settle');
+    await operator.pauseJob('settle', newer);
+    await tick(1, [locker]);
+
+    await expect(operator.resumeJob('settle', { pause, skip: true })).resolves.toBe(false);
+    expect((await operator.jobStatus('settle')).paused).toMatchObject(newer);
+
+    await operator.resumeJob('settle');
+    await fixture.clock.advance(POLL_MS);
+    expect(started).toEqual([1]);
+  });
+});
+
 describe('pauseJob() and resumeJob()', () => {
+  it.each([{ skip: 'yes' }, { pause: null }, { pause: { since: 1, ...REASON } }, { pause: { since: new Date(0) } }])(
+    'refuse to resume with the options %j',
+    async (options) => {
+      await startProcess();
+
+      expect(await failure(operator.resumeJob('settle', options as never))).toMatchObject({ code: 'LOCK_OPTIONS' });
+    },
+  );
+
   it('report that nothing has changed, and a second pause replaces only the reason', async () => {
     await startProcess();
     await expect(operator.resumeJob('settle')).resolves.toBe(false);

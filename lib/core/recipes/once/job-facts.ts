@@ -35,6 +35,8 @@ export interface ErrorKind {
 export interface JobFacts {
   /** The latest pause. */
   readonly pause?: Pause | undefined;
+  /** When the job was last resumed with `skip`. No run starts for a tick up to this time. */
+  readonly skippedUntil?: number | undefined;
   /** The machine's time zone, if the job's ticks depend on it. */
   readonly timeZone?: string | undefined;
   /** The offsets of `timeZone` in January and July. */
@@ -45,6 +47,8 @@ export interface JobFacts {
   readonly missedId?: string | undefined;
   /** The period of a job whose timer can fire up to one period after a tick. */
   readonly intervalMs?: number | undefined;
+  /** When a running process found that the backend had lost the job's record. Earlier runs are unknown. */
+  readonly historyLostAt?: number | undefined;
   /** The latest run that has started. */
   readonly run?: RunOrigin | undefined;
   /** The latest run that has ended. */
@@ -118,6 +122,8 @@ function shorten(text: string, maxLength: number): string {
   return shortened;
 }
 
+const TIME_FIELDS = ['intervalMs', 'skippedUntil', 'missedUntil', 'historyLostAt', 'lastSuccess', 'failingSince'];
+
 /** Returns `undefined` if the text is invalid or has another format version. Unknown fields are kept. */
 export function parseJobFacts(text: string): JobFacts | undefined {
   const facts = parseVersionedJson(text);
@@ -131,9 +137,7 @@ export function parseJobFacts(text: string): JobFacts | undefined {
     isOptionalPart(facts['run'], isOrigin) &&
     isOptionalPart(facts['last'], isOrigin) &&
     isOptionalPart(facts['lastError'], ({ name, code = '', at }) => isText(name) && isText(code) && isTime(at)) &&
-    [facts['intervalMs'], facts['missedUntil'], facts['lastSuccess'], facts['failingSince']].every((time = 0) =>
-      isTime(time),
-    ) &&
+    TIME_FIELDS.every((name) => facts[name] === undefined || isTime(facts[name])) &&
     (facts['zoneOffsets'] === undefined ||
       (Array.isArray(facts['zoneOffsets']) && facts['zoneOffsets'].every(isTime))) &&
     (facts['timeZone'] === undefined || isText(facts['timeZone']));
