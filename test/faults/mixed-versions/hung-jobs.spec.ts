@@ -127,12 +127,13 @@ it.each(SEEDS)('keeps a pause and the facts beside released processes, with LOCK
   const pick = <T>(items: readonly T[]): T => items[Math.floor(random() * items.length)]!;
   const versions = ['released', 'present', 'present'] as const;
   const processes = await Promise.all(versions.map((version) => startProcess(version, () => pick([10, 700, 2_600]))));
-  const { locker, getStatus } = processes[1]!;
+  const { getStatus } = processes[1]!;
   const inPauses = new Set<Version>();
   let [isPaused, lastTick, lastSuccess] = [false, 0, 0];
 
   for (let i = 0; i < 200; i++) {
     if (random() < 0.15) {
+      const { locker } = pick(processes);
       isPaused = !isPaused;
       await (isPaused ? locker.pauseJob('job', { reason: 'A migration' }) : locker.resumeJob('job'));
     }
@@ -150,8 +151,8 @@ it.each(SEEDS)('keeps a pause and the facts beside released processes, with LOCK
     [lastTick, lastSuccess] = [Number(status.lastRun?.tick ?? 0), Number(status.lastSuccess ?? 0)];
   }
 
-  // The release ignores a pause.
-  expect([...inPauses]).toEqual(['released']);
+  expect([...inPauses]).toEqual([]);
+  expect(new Set(runs.map(({ version }) => version)).size).toBe(2);
   const isRepeated = (run: Run, index: number): boolean => runs.slice(index + 1).some(({ tick }) => tick === run.tick);
   expect(runs.filter((run, index) => run.durationMs < MAX_HOLD_MS && isRepeated(run, index))).toEqual([]);
   expect(errors).toEqual([]);

@@ -8,14 +8,6 @@ const OTHER_PAGES = /^(api\/|operations\/upgrading\.md$)/;
 const CODE = /^ *```.*?^ *```$|(`+)[^\n]+?\1/gms;
 const COMMENTS = /(^|\s)\/\/ .*/g;
 
-/** Whether the manual has the name of this export, but does not offer the export to programs. */
-function isFalseMatch({ subpath, name }: Export): boolean {
-  // The architecture page names this constant to explain the source.
-  if (name === 'OPERATION_TIMEOUT_MS') return true;
-  // The manual links this factory only to `nestjs-locked/sqlite`, and never imports it from here.
-  return name === 'sqlite' && subpath === './typeorm';
-}
-
 /** Lists the exports of the package in `project` whose names occur as code in that package's README or manual. */
 export function listDocumentedExports(project: Project): Export[] {
   const docs = join(project.packageFolder, 'docs');
@@ -27,7 +19,5 @@ export function listDocumentedExports(project: Project): Export[] {
     .flatMap((page) => readFileSync(page, 'utf8').match(CODE) ?? [])
     .join('\n');
   const words = new Set(code.replace(COMMENTS, '').match(/\w+/g));
-  return listExports(project)
-    .filter(({ name }) => words.has(name))
-    .filter((entry) => !isFalseMatch(entry));
+  return listExports(project).filter(({ name }) => words.has(name));
 }

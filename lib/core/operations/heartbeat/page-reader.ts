@@ -23,7 +23,7 @@ function merge(record: HeartbeatRecord, pages: readonly (StoredItem[] | undefine
   const entries = new Map<string, Entry>(joinParts(items).map((entry) => [getEntryId(entry), entry]));
   const inSlot = [...record.holders, ...record.waits];
 
-  // The slot has the commands of version 1.10.0, and is current even if a page could not be written.
+  // The slot is current even if a page could not be written, and its entries can have commands.
   for (const entry of inSlot) {
     const id = getEntryId(entry);
     const hasLostReason = isHolder(entry) && entry.revoke === '' && entries.has(id);

@@ -1,6 +1,6 @@
 /*
  * How a revoke command is stored in a slot. A record without pages has it in the holder's entry, which is where version
- * 1.10.0 looks for it. A record with pages has a list of commands, because the slot may not list the holder.
+ * 2.0.0 looks for it. A record with pages has a list of commands, because the slot may not list the holder.
  */
 
 import { toAsciiJson } from '../../util/record-text.js';

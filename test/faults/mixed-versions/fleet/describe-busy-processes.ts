@@ -1,5 +1,5 @@
 import { pollUntil } from '../../../support/timing/poll-until.js';
-import type { Fleet } from './fleet.js';
+import { DIRECTIONS, type Fleet } from './fleet.js';
 import type { Worker } from './worker.js';
 
 const createKeys = (prefix: string, count: number) => Array.from({ length: count }, (_, index) => `${prefix}${index}`);
@@ -70,29 +70,24 @@ export function describeBusyProcesses(fleet: Fleet): void {
       60_000,
     );
 
-    it.each([
-      ['released', 'present'],
-      ['present', 'released'],
-    ] as const)(
-      'lets a %s process list and revoke the oldest locks of a %s process, and count the others',
+    it.each(DIRECTIONS)(
+      'lets a %s process list all locks of a %s process, and revoke the oldest and the newest',
       async (first, second) => {
         const [[observer], [holder]] = [fleet.of(first), fleet.of(second)];
-        const prefix = `oldest-${first}:`;
+        const prefix = `paged-${first}:`;
         const keys = createKeys(prefix, 200);
         await acquireEach(holder, keys);
-        const countReported = async (): Promise<number> => {
-          const { locks, gaps } = await observer.call('list', { prefix });
-          const omitted = gaps.map(({ message }) => / (\d+) (?:newest|of its)/.exec(message)?.[1]);
-          return locks.length + omitted.reduce((sum, count) => sum + Number(count), 0);
-        };
-        await pollUntil('all locks are listed or counted', async () => (await countReported()) >= 200);
+        await untilNamed(observer, keys.at(-1)!);
 
         const { locks, gaps } = await observer.call('list', { prefix });
-        expect(locks.length).toBeGreaterThan(55);
-        expect(gaps).toMatchObject([{ code: 'omitted' }]);
-        const { key, holders } = locks[50]!;
-        const { outcome } = await observer.call('revoke', key, { id: holders[0]?.id, reason: 'It hangs.' });
-        expect([outcome, await releaseEach(holder, keys)]).toEqual(['revoked', [key]]);
+        expect([locks.length, gaps]).toEqual([200, []]);
+
+        const chosen = [keys[0]!, keys.at(-1)!];
+        for (const key of chosen) {
+          const id = locks.find((lock) => lock.key === key)?.holders[0]?.id;
+          expect(await observer.call('revoke', key, { id, reason: 'It hangs.' })).toMatchObject({ outcome: 'revoked' });
+        }
+        expect(await releaseEach(holder, keys)).toEqual(chosen);
       },
       60_000,
     );

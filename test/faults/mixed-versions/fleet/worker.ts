@@ -69,7 +69,7 @@ interface Commands {
   jobStatus(key: string): SerializedJobStatus;
   /** The dates in the result are strings. */
   inspect(key: string): LockInspection;
-  /** The dates in the result are strings. The last release returns no `totals`. */
+  /** The dates in the result are strings. */
   list(options: ListOptions): LockList;
   revoke(key: string, options: RevokeOptions): Pick<RevokeResult, 'outcome'>;
   /** Returns the sorted keys in the job catalogue. */

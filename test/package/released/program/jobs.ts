@@ -72,6 +72,11 @@ async function useRunTimeJobs(locks: LockService, other: LockService): Promise<v
   await poll('a run of each job', () => (ran.size === jobs.length ? true : undefined));
   await poll('the job in the list', async () => (await other.jobs()).find(({ key }) => key === 'jobs:nightly'));
 
+  await other.pauseJob('nightly', { reason: 'The bank is down' });
+  equal((await locks.jobStatus('nightly')).paused?.reason, 'The bank is down');
+  await other.resumeJob('nightly');
+  equal((await locks.jobStatus('nightly')).paused, undefined);
+
   await cronJob.stop();
   for (const job of jobs) job.stop();
   equal(await other.forgetJob('nightly'), true);
@@ -100,4 +105,7 @@ async function useRefresh(locks: LockService, other: LockService): Promise<void>
   let loads = 0;
   const read = (one: LockService) => one.refresh(cache, 'prices', { fresh: '1h', stale: '1h' }, () => ++loads);
   deepEqual(await Promise.all([read(locks), read(other)]), [1, 1]);
+
+  await other.invalidate(cache, 'prices');
+  equal(await read(locks), 2);
 }

@@ -42,7 +42,7 @@ export async function useStrict(): Promise<void> {
 async function useInModule(pool: Pool): Promise<void> {
   const backends = { default: MEMORY_URL, outlet: { backend: MEMORY_URL, strict: { allow: [ID] } } };
   const app = await startApp(
-    { backends, transactions: pgTransactions(pool), strict: true },
+    { backends, transactions: pgTransactions(pool) },
     { providers: [Sales, { provide: Pool, useValue: pool }] },
   );
 
@@ -54,7 +54,7 @@ async function useInModule(pool: Pool): Promise<void> {
 }
 
 async function useInLocker(pool: Pool): Promise<void> {
-  const locks = new Locker(memory({ singleProcess: true }), { strict: true });
+  const locks = new Locker(memory({ singleProcess: true }));
   const write = () => locks.using('inner', () => pool.query(INSERT, [3]));
   await rejects(
     locks.using('outer', (lease) => fencedTransaction(pgTransactions(pool), lease, write)),
