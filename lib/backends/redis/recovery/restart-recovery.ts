@@ -63,6 +63,8 @@ export interface RecoveryOptions {
   readonly routingKey: () => string;
   /** A connection has reached a master. No grant on that connection is used before this call. */
   readonly onMaster: (info: ServerInfo) => void;
+  /** A master has been replaced. The pause has already begun. */
+  readonly onReplaced?: () => void;
   readonly onWarning: OnWarning;
 }
 
@@ -187,6 +189,7 @@ export class RestartRecovery {
     this.#period = this.#period.end(pauseMs, this.#replacedAt - replacement.next.grantingForMs);
     if (pauseMs > 0) this.#pausedUntil = Math.max(this.#pausedUntil ?? 0, this.#replacedAt + pauseMs);
     this.#visitLocks();
+    this.#options.onReplaced?.();
   }
 
   #visitLocks(): void {
