@@ -1,6 +1,7 @@
 /* The JSON that the controller and the page exchange. It is not a public API: both sides ship together. */
 
 import type { Gap, HolderInfo, JobInfo, LockInfo, RevokeResult } from '../../core/operations/lock-info.js';
+import type { JobPause } from '../../core/recipes/once/job.status.js';
 
 /** The type of a value after `JSON.stringify()` and `JSON.parse()`. */
 export type Json<T> = T extends Date ? string : T extends object ? { readonly [K in keyof T]: Json<T[K]> } : T;
@@ -36,6 +37,8 @@ export interface RunHealth {
    */
   readonly state: 'active' | 'silent' | 'pastMaxHold' | 'interrupted' | 'unknown';
   readonly ageMs: number;
+  /** How many runs directly before this one have died, lost the lock or outlasted `maxHold`. */
+  readonly unfinishedAttempts: number;
 }
 
 export interface VisibleJob extends JobInfo {
@@ -100,13 +103,23 @@ export interface RevokeRequest {
   readonly reason: string;
 }
 
-/** The body of `POST api/revoke` that pauses or resumes a job. */
-export interface JobCommandRequest extends Omit<RevokeRequest, 'id'> {
-  readonly command: 'pause' | 'resume';
+/** The body of `POST api/revoke` that pauses a job. */
+export interface PauseJobRequest extends Omit<RevokeRequest, 'id'> {
+  readonly command: 'pause';
 }
 
+/** The body of `POST api/revoke` that resumes a job. */
+export interface ResumeJobRequest extends Omit<RevokeRequest, 'id'> {
+  /** Skipping is a command and not a flag, so that a server that does not know it refuses the request. */
+  readonly command: 'resume' | 'resumeAndSkip';
+  /** The pause that the user saw. No other pause is ended. */
+  readonly pause: Json<JobPause>;
+}
+
+export type JobCommandRequest = PauseJobRequest | ResumeJobRequest;
+
 export interface JobCommandResponse {
-  readonly outcome: 'paused' | 'alreadyPaused' | 'resumed' | 'notPaused';
+  readonly outcome: 'paused' | 'alreadyPaused' | 'resumed' | 'notPaused' | 'otherPause';
 }
 
 /** The response of `POST api/revoke` for a lease or a claim. */

@@ -20,6 +20,12 @@ import type { ParsedSettings } from './dashboard.options.js';
 
 type ChangeRequest = RevokeRequest | RevokeClaimRequest | JobCommandRequest;
 
+const JOB_ACTIONS = {
+  pause: 'pause the job',
+  resume: 'resume the job',
+  resumeAndSkip: 'skip the missed ticks and resume the job',
+};
+
 /** Answers the requests of the page. It has no `#private` fields, because tracing packages wrap providers in a Proxy. */
 export class DashboardService implements OnModuleInit {
   private readonly logger = new Logger('nestjs-locked');
@@ -50,7 +56,7 @@ export class DashboardService implements OnModuleInit {
 
     if (!isChangeRequest(body)) {
       throw new BadRequestException(
-        'The body must be JSON with the texts `backend`, `key`, `reason`, and `id`, `claimToken` or `command`. Check that the application parses JSON bodies on this route.',
+        'The body must be JSON with the texts `backend`, `key`, `reason`, and `id`, `claimToken` or `command`. Resuming also needs the `pause` to end. Reload the page, and check that the application parses JSON bodies on this route.',
       );
     }
 
@@ -83,7 +89,7 @@ export class DashboardService implements OnModuleInit {
 
   private async commandJob(request: JobCommandRequest): Promise<JobCommandResponse> {
     const outcome = await this.getView(request.backend).commandJob(request);
-    this.audit(request, `${request.command} the job`, outcome);
+    this.audit(request, JOB_ACTIONS[request.command], outcome);
     return { outcome };
   }
 
@@ -114,6 +120,11 @@ export class DashboardService implements OnModuleInit {
 
 function isChangeRequest(body: unknown): body is ChangeRequest {
   if (!isObject(body) || !['backend', 'key', 'reason'].every((name) => typeof body[name] === 'string')) return false;
-  if ('command' in body) return body['command'] === 'pause' || body['command'] === 'resume';
+  if ('command' in body) return body['command'] === 'pause' || isResumeRequest(body);
   return typeof body['claimToken' in body ? 'claimToken' : 'id'] === 'string';
+}
+
+function isResumeRequest({ command, pause }: Readonly<Record<string, unknown>>): boolean {
+  if (command !== 'resume' && command !== 'resumeAndSkip') return false;
+  return isObject(pause) && typeof pause['since'] === 'string' && typeof pause['reason'] === 'string';
 }

@@ -1,7 +1,7 @@
 /* A job record shows an unfinished run whether or not its process is alive. The job's lock tells these cases apart. */
 
 import type { Locker } from '../../core/locker.js';
-import type { HolderInfo, JobInfo, LockInfo } from '../../core/operations/lock-info.js';
+import type { JobInfo, LockInfo } from '../../core/operations/lock-info.js';
 import { parseJobRecord } from '../../core/recipes/once/job-record.js';
 import { systemClock } from '../../core/time/clock.js';
 import type { RunHealth } from './dashboard.messages.js';
@@ -20,26 +20,22 @@ export async function checkRun(
   listed: LockInfo | undefined,
 ): Promise<RunHealth | undefined> {
   if (!running) return undefined;
-  const [holder] = listed?.holders ?? [];
-  if (holder) return describeHolder(holder);
 
   const startedAt = running.startedAt.getTime();
-  const localAgeMs = systemClock.wall() - startedAt;
-  if (Math.abs(localAgeMs) < YOUNG_RUN_MS) return { state: 'active', ageMs: Math.max(0, localAgeMs) };
+  const isYoung = Math.abs(systemClock.wall() - startedAt) < YOUNG_RUN_MS;
+  const lock = listed?.holders[0] || isYoung ? listed : await locker.inspect(key, { namespace: null });
+  const holder = lock?.holders[0];
 
-  const lock = await locker.inspect(key, { namespace: null });
-  if (lock.holders[0]) return describeHolder(lock.holders[0]);
-
-  // A run records its end before it releases the lock. So a run that is still in the record now has lost that lock.
+  // A run records its end before it releases the lock. So a run that is still in the record now has lost a free lock.
   const mark = await locker.marks?.read(key);
   const { run } = parseJobRecord(key, mark?.text);
   const ageMs = Math.max(0, (mark?.now ?? startedAt) - startedAt);
-  if (run?.since !== startedAt) return { state: 'active', ageMs };
-  if (run.isLate) return { state: 'pastMaxHold', ageMs };
-  if (lock.state === 'unknown') return { state: 'unknown', ageMs };
-  return { state: lock.state === 'free' ? 'interrupted' : 'active', ageMs };
-}
+  if (run?.since !== startedAt) return { state: 'active', ageMs, unfinishedAttempts: 0 };
 
-function describeHolder({ isSilent, ageMs }: HolderInfo): RunHealth {
-  return { state: isSilent ? 'silent' : 'active', ageMs };
+  const details = { ageMs, unfinishedAttempts: Math.max(0, run.attempt - 1) };
+  if (run.isLate) return { state: 'pastMaxHold', ...details };
+  if (holder) return { state: holder.isSilent ? 'silent' : 'active', ...details };
+  if (isYoung) return { state: 'active', ...details };
+  if (lock?.state === 'unknown') return { state: 'unknown', ...details };
+  return { state: lock?.state === 'free' ? 'interrupted' : 'active', ...details };
 }

@@ -28,6 +28,11 @@ export interface JobStatus {
   readonly failingMs: number;
   /** Set from `pauseJob()` until `resumeJob()`. */
   readonly paused: JobPause | undefined;
+  /**
+   * When a process noticed that the backend had lost the job's data. The runs before that time are unknown, so a missing
+   * `lastRun` or `lastSuccess` does not mean that there was none.
+   */
+  readonly historyLostAt?: Date | undefined;
 }
 
 /** A finished run of a scheduled job or of `once()`. */
@@ -91,6 +96,7 @@ export function toJobStatus({ record: { last, run, next }, now }: JobRecordSnaps
     lastError: lastError && { name: lastError.name, code: lastError.code, at: new Date(lastError.at) },
     failingMs: last && last.outcome !== 'done' ? Math.max(0, now - failingSince) : 0,
     paused: pause && { since: new Date(pause.since), reason: pause.reason },
+    historyLostAt: toDate(facts.historyLostAt),
   };
 }
 

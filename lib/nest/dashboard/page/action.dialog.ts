@@ -11,16 +11,20 @@ export interface Action {
   readonly details: Readonly<Record<string, Child>>;
   readonly explanation: string;
   readonly effect?: string | undefined;
+  /** The label of a checkbox, which is cleared at first. */
+  readonly option?: string;
   readonly placeholder: string;
   /** Shown while the request is pending. */
   readonly progress: string;
   /** Sends the request, and returns the notice with its outcome. */
-  send(reason: string): Promise<HTMLElement>;
+  send(reason: string, isOptionSet: boolean): Promise<HTMLElement>;
 }
 
 export class ActionDialog {
   readonly #dialog = getElement('action', HTMLDialogElement);
   readonly #fields = getElement('action-fields', HTMLElement);
+  readonly #optionField = getElement('action-option-field', HTMLElement);
+  readonly #option = getElement('action-option', HTMLInputElement);
   readonly #reason = getElement('action-reason', HTMLInputElement);
   readonly #submit = getElement('action-submit', HTMLButtonElement);
   readonly #close = getElement('action-close', HTMLButtonElement);
@@ -49,8 +53,11 @@ export class ActionDialog {
     render('action-details', ...details.flatMap(([term, value]) => [h('dt', {}, term), h('dd', {}, value)]));
     render('action-explanation', action.explanation);
     render('action-effect', action.effect);
+    render('action-option-label', action.option);
     render('action-submit', action.verb);
     render('action-result');
+    this.#optionField.hidden = action.option === undefined;
+    this.#option.checked = false;
     this.#reason.placeholder = action.placeholder;
     this.#reason.value = '';
     this.#showStep('confirm');
@@ -62,7 +69,7 @@ export class ActionDialog {
     if (!action) return;
     this.#showStep('sending');
     render('action-result', notice('neutral', action.progress));
-    const [step, result] = await action.send(this.#reason.value).then(
+    const [step, result] = await action.send(this.#reason.value, this.#option.checked).then(
       (outcome) => ['done', outcome] as const,
       (error: unknown) => ['confirm', notice('danger', 'The request failed', getMessage(error))] as const,
     );

@@ -1,29 +1,29 @@
-import type { Holder, State, Waiter } from './api.js';
+/* The filter searches the finished rows, so that it finds every word that the page shows. */
+
 import { escapeInvisible } from './format.js';
 
-/** Keeps the entries that contain every word of the filter in a key, method, label, process or token. Ignores case. */
-export function applyFilter(state: State, filter: string): State {
-  const { locks, formerLeaders, chains, jobs } = state;
+/**
+ * Removes the rows and chains that do not contain every word of the filter. Ignores case.
+ *
+ * @returns the number of those that remain
+ */
+export function applyFilter(content: ParentNode, filter: string): number {
+  const entries = [...content.querySelectorAll('tbody, .chain')];
+  if (filter === '') return entries.length;
+
   const words = escapeInvisible(filter).toLowerCase().split(' ');
+  const others = entries.filter((entry) => {
+    const text = getText(entry).toLowerCase();
+    return !words.every((word) => text.includes(word));
+  });
 
-  const matches = (texts: readonly (string | undefined)[]): boolean => {
-    const text = escapeInvisible(texts.join(' ')).toLowerCase();
-    return words.every((word) => text.includes(word));
-  };
-
-  return {
-    ...state,
-    formerLeaders: formerLeaders.filter(({ key, holder }) => matches([key, ...getTexts(holder)])),
-    locks: locks.filter(({ key, holders, waiters }) => matches([key, ...[...holders, ...waiters].flatMap(getTexts)])),
-    chains: chains.filter(({ links }) => matches(links.flatMap(({ key, holder }) => [key, ...getTexts(holder)]))),
-    jobs: jobs.filter(({ key, method, running, lastRun }) =>
-      matches([key, method, ...[running, lastRun].flatMap((run) => [run?.instance, run?.host])]),
-    ),
-  };
+  for (const entry of others) entry.remove();
+  return entries.length - others.length;
 }
 
-function getTexts(caller: Holder | Waiter | undefined): (string | undefined)[] {
-  if (!caller) return [];
-  const { method, label, host, instance, pid } = caller;
-  return [method, label, host, instance, String(pid), 'token' in caller ? caller.token : undefined];
+/** Includes `data-keywords`, which the row has no room to show. Leaves out the buttons, which every row has. */
+function getText(node: Node): string {
+  if (!(node instanceof HTMLElement)) return node.nodeValue ?? '';
+  if (node instanceof HTMLButtonElement) return '';
+  return [escapeInvisible(node.dataset['keywords'] ?? ''), ...[...node.childNodes].map(getText)].join(' ');
 }

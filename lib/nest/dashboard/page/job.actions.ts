@@ -17,20 +17,23 @@ export function pauseAction({ backend }: State, { key, method }: Job): Action {
   };
 }
 
-export function resumeAction({ backend }: State, { key, method, paused }: Job): Action {
+/** Ends only the pause that the dialog shows, even if the job has been resumed and paused again since. */
+export function resumeAction({ backend }: State, { key, method }: Job, pause: NonNullable<Job['paused']>): Action {
   return {
     title: 'Resume this job',
     verb: 'Resume',
     details: {
       Key: keyText(key),
       Method: method,
-      'Paused at': paused && formatTime(paused.since),
-      Because: paused && h('bdi', {}, paused.reason),
+      'Paused at': formatTime(pause.since),
+      Because: h('bdi', {}, pause.reason),
     },
     explanation: 'If the job has missed ticks, the latest one runs once.',
+    option: 'Skip that run, and wait for the next tick',
     placeholder: 'The application writes this to its log',
     progress: 'Resuming…',
-    send: (reason) => sendJobCommand({ backend, key, command: 'resume', reason }).then(describeOutcome),
+    send: (reason, skip) =>
+      sendJobCommand({ backend, key, command: skip ? 'resumeAndSkip' : 'resume', pause, reason }).then(describeOutcome),
   };
 }
 
@@ -44,5 +47,11 @@ function describeOutcome({ outcome }: JobCommandResponse): HTMLElement {
       return notice('good', 'Resumed', 'The job follows its schedule again.');
     case 'notPaused':
       return notice('neutral', 'Not paused', 'The job was already resumed. Nothing was changed.');
+    case 'otherPause':
+      return notice(
+        'warning',
+        'Not resumed',
+        'The job has been paused again since you opened this dialog. Nothing was changed. Close it to see the new reason.',
+      );
   }
 }

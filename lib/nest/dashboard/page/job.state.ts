@@ -1,8 +1,7 @@
 /* Decides which states a job is in. A job can be in several, such as running and paused. */
 
 import type { Job } from './api.js';
-import { formatDuration, formatTime } from './format.js';
-import { LONG_HOLD_MS } from './locks.view.js';
+import { formatCount, formatDuration, formatTime } from './format.js';
 import type { Tone } from './parts.js';
 
 export interface JobState {
@@ -14,8 +13,6 @@ export interface JobState {
 
 /** Every job is briefly overdue between its tick and the start of its run. */
 const OVERDUE_AFTER_MS = 5_000;
-/** A long run is normal for the job until it takes this many times as long as the last one. */
-const SLOW_RUN_FACTOR = 3;
 
 /** Returns at least one state. */
 export function getJobStates(job: Job): JobState[] {
@@ -25,7 +22,7 @@ export function getJobStates(job: Job): JobState[] {
   if (job.nextDue !== undefined) return [{ label: 'Scheduled', tone: 'neutral' }];
   if (job.lastRun) return [{ label: 'Not scheduled', tone: 'neutral' }];
 
-  const explanation = 'The backend knows no run of this job. After a data loss, the next run restores its status.';
+  const explanation = 'The backend knows neither a run nor a next tick of this job.';
   return [{ label: 'Unknown', tone: 'neutral', explanation }];
 }
 
@@ -38,16 +35,29 @@ export function isOverdue({ overdueMs, intervalMs = 0 }: Job): boolean {
   return overdueMs > intervalMs + OVERDUE_AFTER_MS;
 }
 
+/**
+ * Whether a run of this age keeps the next one waiting. A run that has only just taken over is not the reason why its
+ * job is overdue, and the timer of an `@Interval` job fires again one interval after it has started the run.
+ */
+export function delaysNextRun({ overdueMs, intervalMs = 0 }: Job, ageMs: number): boolean {
+  return Math.min(overdueMs, ageMs - intervalMs) > OVERDUE_AFTER_MS;
+}
+
+/** Whether the job has a problem that would stay for ever if no process schedules the job any more. */
+export function mayBeRemoved(job: Job): boolean {
+  const isHeld = job.health?.state === 'active' || job.health?.state === 'silent';
+  if (isHeld || job.error !== undefined || getProblem(job) === undefined) return false;
+  return job.nextDue === undefined || isOverdue(job);
+}
+
 function getRunState(job: Job): JobState | undefined {
   switch (job.health?.state) {
     case undefined:
       return undefined;
-    case 'active': {
-      const explanation = explainDelay(job, job.health.ageMs);
-      return explanation ? { label: 'Hung or late', tone: 'warning', explanation } : { label: 'Running', tone: 'info' };
-    }
+    case 'active':
+      return getActiveRunState(job, job.health);
     case 'pastMaxHold':
-      return { label: 'Hung or late', tone: 'warning', explanation: 'The run has outlasted maxHold.' };
+      return hungOrLate('The run has outlasted maxHold.');
     case 'silent':
       return { label: 'Not responding', tone: 'danger', explanation: 'Its process is dead, blocked or disconnected.' };
     case 'interrupted':
@@ -57,16 +67,23 @@ function getRunState(job: Job): JobState | undefined {
   }
 }
 
-/** Returns why an active run is taking too long, if it is. */
-function explainDelay(job: Job, ageMs: number): string | undefined {
-  // A run that has only just taken over is not the reason why its job is overdue.
-  if (isOverdue(job) && ageMs > OVERDUE_AFTER_MS) return 'The next run is overdue.';
-  if (ageMs < LONG_HOLD_MS) return undefined;
+/** A run that follows an unfinished one is no sign of health, because a job that always hangs starts again and again. */
+function getActiveRunState(job: Job, { ageMs, unfinishedAttempts }: NonNullable<Job['health']>): JobState {
+  if (followsLateRun(job)) return hungOrLate('An earlier run has outlasted maxHold.');
+  if (delaysNextRun(job, ageMs)) return hungOrLate('The run delays the next one.');
+  if (unfinishedAttempts === 0) return { label: 'Running', tone: 'info' };
 
-  const { lastRun } = job;
-  if (lastRun?.outcome !== 'done') return 'The run has lasted over a minute.';
-  const usualMs = Date.parse(lastRun.endedAt) - Date.parse(lastRun.startedAt);
-  return ageMs > usualMs * SLOW_RUN_FACTOR ? `The last run took only ${formatDuration(usualMs)}.` : undefined;
+  const explanation = `${formatCount(unfinishedAttempts, 'attempt')} before this one did not finish.`;
+  return { label: 'Retrying', tone: 'warning', explanation };
+}
+
+/** A start moves the next tick beyond its own, unless an earlier run has outlasted `maxHold` and has not ended. */
+function followsLateRun({ running, nextDue }: Job): boolean {
+  return running?.tick !== undefined && nextDue !== undefined && Date.parse(nextDue) <= Date.parse(running.tick);
+}
+
+function hungOrLate(explanation: string): JobState {
+  return { label: 'Hung or late', tone: 'warning', explanation };
 }
 
 function getScheduleState(job: Job): JobState | undefined {

@@ -1,8 +1,8 @@
 import type { Job } from './api.js';
 import { type Child, h } from './dom.js';
 import { escapeInvisible, formatDuration, formatTime } from './format.js';
-import { getJobStates, isOverdue } from './job.state.js';
-import { badge, cell, keyText, note, rowGroup, table } from './parts.js';
+import { getJobStates, isOverdue, mayBeRemoved } from './job.state.js';
+import { badge, cell, keyText, note, processName, rowGroup, table } from './parts.js';
 
 const OUTCOMES = { done: ['good', 'Done'], failed: ['danger', 'Failed'], givenUp: ['danger', 'Given up'] } as const;
 
@@ -13,17 +13,14 @@ export function jobTable(jobs: readonly Job[], allowRevoke: boolean): HTMLElemen
 }
 
 function jobRow(job: Job, allowRevoke: boolean): HTMLElement {
-  const { key, method, lastSuccess } = job;
+  const { key, method } = job;
   return h(
     'tr',
     {},
     h('th', { scope: 'row' }, keyText(key), method !== undefined && note(method)),
     cell('Status', ...status(job)),
     cell('Last run', ...lastRun(job), lastError(job)),
-    cell(
-      'Last success',
-      lastSuccess === undefined ? note('–') : h('div', { class: 'figure' }, formatTime(lastSuccess)),
-    ),
+    cell('Last success', lastSuccess(job)),
     cell('Next run', ...nextRun(job)),
     allowRevoke && cell('Action', job.error === undefined && pauseButton(job)),
   );
@@ -41,14 +38,31 @@ function status(job: Job): Child[] {
       index === 0 && running && health && note(`Started ${formatDuration(health.ageMs)} ago`, ...on(running)),
     ),
   );
-  return [...states, paused && note('Reason: ', h('bdi', {}, paused.reason))];
+  return [
+    ...states,
+    paused && note('Reason: ', h('bdi', {}, paused.reason)),
+    mayBeRemoved(job) && note('If you have removed this job, call forgetJob() or run the command forget-job.'),
+  ];
 }
 
-function lastRun({ lastRun: run, error }: Job): Child[] {
-  if (!run) return [note(error === undefined ? 'Never' : '–')];
+function lastRun(job: Job): Child[] {
+  const { lastRun: run } = job;
+  if (!run) return missingRun(job);
   const [tone, outcome] = OUTCOMES[run.outcome];
   const duration = formatDuration(Date.parse(run.endedAt) - Date.parse(run.startedAt));
   return [badge(tone, outcome), note(`${formatTime(run.startedAt)} · took ${duration}`, ...on(run))];
+}
+
+/** A job looks new after a data loss that no process has witnessed, so this never claims that it has not run. */
+function missingRun({ error, historyLostAt }: Job): Child[] {
+  if (error !== undefined) return [note('–')];
+  if (historyLostAt === undefined) return [note('None recorded')];
+  return [badge('neutral', 'Unknown'), note(`The backend lost its data before ${formatTime(historyLostAt)}`)];
+}
+
+function lastSuccess({ lastSuccess: time, historyLostAt }: Job): Child {
+  if (time !== undefined) return h('div', { class: 'figure' }, formatTime(time));
+  return note(historyLostAt === undefined ? '–' : 'Unknown');
 }
 
 function lastError({ lastError: error }: Job): Child {
@@ -58,9 +72,9 @@ function lastError({ lastError: error }: Job): Child {
 }
 
 /** Names the process of a run, if its release records that. */
-function on({ instance, host }: NonNullable<Job['running']>): Child[] {
-  if (instance === undefined) return [];
-  return [' on ', h('span', { class: 'phrase' }, h('bdi', {}, instance), ' · ', h('bdi', {}, host))];
+function on(run: NonNullable<Job['running']>): Child[] {
+  if (run.instance === undefined) return [];
+  return [' on ', h('span', { class: 'phrase' }, ...processName(run))];
 }
 
 function nextRun(job: Job): Child[] {

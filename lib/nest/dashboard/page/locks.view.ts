@@ -3,7 +3,7 @@
 import type { FormerLeader, Holder, Lock } from './api.js';
 import { type Child, h } from './dom.js';
 import { escapeInvisible, formatCount, formatDuration, formatTime } from './format.js';
-import { badge, badges, caller, cell, keyText, note, rowGroup, table } from './parts.js';
+import { badge, badges, caller, cell, getKeywords, keyText, note, rowGroup, table } from './parts.js';
 
 const WORDING = {
   locks: { holder: 'Holder', age: 'Held for', waiters: 'Waiters' },
@@ -13,22 +13,16 @@ const WORDING = {
 
 const ROLES = { leader: undefined, job: 'Job', once: 'Run once', cache: 'Cache load' };
 
-/** The default of `warnAfter`. */
-export const LONG_HOLD_MS = 60_000;
-
 export interface TableOptions {
   readonly name: keyof typeof WORDING;
   readonly allowRevoke: boolean;
   readonly deadlockedKeys: ReadonlySet<string | undefined>;
+  readonly longHolds: ReadonlySet<Holder>;
   readonly formerLeaders?: readonly FormerLeader[];
 }
 
 export function isLeader({ holders }: Lock): boolean {
   return holders.some(({ role }) => role === 'leader');
-}
-
-export function isLongHold({ ageMs, role }: Holder): boolean {
-  return ageMs >= LONG_HOLD_MS && role !== 'leader';
 }
 
 export function lockTable(locks: readonly Lock[], options: TableOptions): HTMLElement {
@@ -50,7 +44,7 @@ function formerLeaderRow({ key, holder, isHeld }: FormerLeader, { allowRevoke }:
   const lastSeen = note('Last seen on ', h('bdi', {}, instance), ` at ${formatTime(lastHeartbeat)}`);
   const row = h(
     'tr',
-    { 'data-id': 'first' },
+    { 'data-id': 'first', 'data-keywords': getKeywords(holder) },
     h('th', { scope: 'rowgroup' }, keyText(key), note(method ?? label)),
     cell(WORDING.leaders.holder, formerLeaderBadge(isHeld), lastSeen),
     cell(WORDING.leaders.age, note('–')),
@@ -65,7 +59,7 @@ function formerLeaderBadge(isHeld: boolean | undefined): HTMLElement {
   return isHeld ? badge('neutral', 'Held, not reported yet') : badge('danger', 'No leader');
 }
 
-function lockRows(lock: Lock, { name, allowRevoke, deadlockedKeys }: TableOptions): HTMLElement {
+function lockRows(lock: Lock, { name, allowRevoke, deadlockedKeys, longHolds }: TableOptions): HTMLElement {
   const wording = WORDING[name];
   // `undefined` stands for the row that explains missing holders.
   const holders = lock.holders.length === 0 || lock.unknownHolders > 0 ? [...lock.holders, undefined] : lock.holders;
@@ -79,7 +73,7 @@ function lockRows(lock: Lock, { name, allowRevoke, deadlockedKeys }: TableOption
       { 'data-id': index === 0 ? 'first' : (holder?.id ?? 'unknown') },
       index === 0 && keyCell,
       cell(wording.holder, ...(holder ? holderDetails(holder) : missingHolder(lock))),
-      cell(wording.age, ...(holder ? age(holder) : [note('–')])),
+      cell(wording.age, ...(holder ? age(holder, longHolds.has(holder)) : [note('–')])),
       cell('Token', holder ? h('code', { class: 'token' }, holder.token) : note('–')),
       index === 0 && waitersCell,
       allowRevoke && cell('Action', holder && !holder.revocation && revokeButton(lock.key, holder)),
@@ -124,13 +118,9 @@ function missingHolder({ state, unknownHolders, expiresInMs }: Lock): Child[] {
   ];
 }
 
-function age(holder: Holder): Child[] {
+function age(holder: Holder, isLong: boolean): Child[] {
   const figure = h('div', { class: 'figure' }, formatDuration(holder.ageMs));
-  return [
-    figure,
-    note(`since ${formatTime(holder.since)}`),
-    badges(isLongHold(holder) && badge('warning', 'Long hold')),
-  ];
+  return [figure, note(`since ${formatTime(holder.since)}`), badges(isLong && badge('warning', 'Long hold'))];
 }
 
 function waiterList({ waiters, waiting, longestWaitMs }: Lock): HTMLElement {

@@ -1,6 +1,6 @@
-import type { Job, Lock, State } from './api.js';
+import type { Holder, Job, Lock, State } from './api.js';
 import { getProblem } from './job.state.js';
-import { isLongHold } from './locks.view.js';
+import { findLongHolds } from './long-holds.js';
 
 const compare = (a = '', b = ''): number => a.localeCompare(b, 'en', { numeric: true });
 
@@ -10,8 +10,12 @@ export function findDeadlockedKeys({ chains }: State): Set<string | undefined> {
 }
 
 /** Waiters alone are normal on a busy system, so they rank below a holder that is stuck. */
-function rankLock({ key, waiting, holders }: Lock, deadlockedKeys: ReadonlySet<string | undefined>): number {
-  const isStuck = holders.some((holder) => isLongHold(holder) || holder.isSilent);
+function rankLock(
+  { key, waiting, holders }: Lock,
+  deadlockedKeys: ReadonlySet<string | undefined>,
+  longHolds: ReadonlySet<Holder>,
+): number {
+  const isStuck = holders.some((holder) => longHolds.has(holder) || holder.isSilent);
   return [deadlockedKeys.has(key), isStuck && waiting > 0, isStuck, waiting > 0, true].indexOf(true);
 }
 
@@ -25,9 +29,11 @@ function rankJob(job: Job): number {
  */
 export function sortState(state: State): State {
   const deadlockedKeys = findDeadlockedKeys(state);
+  const longHolds = findLongHolds(state);
+  const rank = (lock: Lock): number => rankLock(lock, deadlockedKeys, longHolds);
   const locks = state.locks
     .map((lock) => ({ ...lock, holders: lock.holders.toSorted((a, b) => compare(a.id, b.id)) }))
-    .sort((a, b) => rankLock(a, deadlockedKeys) - rankLock(b, deadlockedKeys) || compare(a.key, b.key));
+    .sort((a, b) => rank(a) - rank(b) || compare(a.key, b.key));
   const jobs = state.jobs.toSorted((a, b) => rankJob(a) - rankJob(b) || compare(a.key, b.key));
   const chains = state.chains
     .map(({ links, isCycle }) => {

@@ -79,7 +79,7 @@ onButtonClick('sections', ({ id, revoke: lockKey, claim: claimKey, job: jobKey }
   if (lock && holder) dialog.open(revokeLeaseAction(state, lock.key, holder));
 
   const job = state.jobs.find(({ key }) => key === jobKey);
-  if (job) dialog.open(job.paused ? resumeAction(state, job) : pauseAction(state, job));
+  if (job) dialog.open(job.paused ? resumeAction(state, job, job.paused) : pauseAction(state, job));
 });
 onButtonClick('freeze', () => poller.toggleFreeze());
 filter.addEventListener('input', onFilterChange);

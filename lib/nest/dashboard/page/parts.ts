@@ -1,6 +1,6 @@
 /* The small elements that several sections use. */
 
-import type { Holder, Waiter } from './api.js';
+import type { Holder, Job, Waiter } from './api.js';
 import { type Child, h } from './dom.js';
 
 export type Tone = 'neutral' | 'info' | 'good' | 'warning' | 'danger';
@@ -27,13 +27,22 @@ export function notice(tone: Tone, title: string, ...children: Child[]): HTMLEle
 }
 
 /** Names the code that holds or waits for a lock, and its process. */
-export function caller({ method, label, instance, host, pid }: Holder | Waiter): HTMLElement {
+export function caller(call: Holder | Waiter): HTMLElement {
   return h(
     'div',
-    { 'data-id': 'caller' },
-    h('div', { class: 'method' }, method ?? label ?? 'Unnamed call'),
-    note(h('bdi', {}, instance), ' · ', h('bdi', {}, host), ' · ', h('span', { class: 'nowrap' }, `pid ${pid}`)),
+    { 'data-id': 'caller', 'data-keywords': getKeywords(call) },
+    h('div', { class: 'method' }, call.method ?? call.label ?? 'Unnamed call'),
+    note(...processName(call)),
   );
+}
+
+/** Returns the details by which the filter finds a call, even where its row does not show them. */
+export function getKeywords(call: Holder | Waiter): string {
+  return [call.label, call.host, `pid ${call.pid}`, 'token' in call ? call.token : undefined].join(' ');
+}
+
+export function processName({ instance, host, pid }: NonNullable<Job['running']> | Holder | Waiter): Child[] {
+  return [h('bdi', {}, instance), ' · ', h('bdi', {}, host), ' · ', h('span', { class: 'nowrap' }, `pid ${pid}`)];
 }
 
 /** On a narrow screen, the table has no header row, and each cell shows its `heading` instead. */

@@ -6,7 +6,8 @@ import { type Child, h, render } from './dom.js';
 import { applyFilter } from './filter.js';
 import { getProblem } from './job.state.js';
 import { jobTable } from './jobs.view.js';
-import { isLeader, lockTable } from './locks.view.js';
+import { isLeader, lockTable, type TableOptions } from './locks.view.js';
+import { findLongHolds } from './long-holds.js';
 import { findDeadlockedKeys, sortState } from './order.js';
 import { badge, emptyState, notice } from './parts.js';
 import { isPartial } from './status.view.js';
@@ -54,24 +55,23 @@ function gapNotice({ gaps, outage }: State): Child {
 /** Appears only if the filter is the key of a claim, or the search has failed. */
 function claimSection(claims: ClaimSearch['result'], { allowRevoke }: State): Child {
   if (typeof claims === 'string') {
-    return section('claims', 'Claims', [0, 0], emptyState('The search for a claim failed', claims));
+    return section('claims', 'Claims', { total: 0 }, emptyState('The search for a claim failed', claims));
   }
 
   const { length } = claims;
-  return length > 0 && section('claims', 'Claims', [length, length], claimTable(claims, allowRevoke));
+  return length > 0 && section('claims', 'Claims', { total: length }, claimTable(claims, allowRevoke));
 }
 
 function sections(state: State, filter: string): Child[] {
-  const shown = applyFilter(state, filter);
   const others = [
-    { element: jobSection(shown, state), hasProblem: state.jobs.some((job) => getProblem(job) !== undefined) },
-    { element: leaderSection(shown, state), hasProblem: hasLeaderProblem(state) },
+    { element: jobSection(state, filter), hasProblem: state.jobs.some((job) => getProblem(job) !== undefined) },
+    { element: leaderSection(state, filter), hasProblem: hasLeaderProblem(state) },
   ];
   // The locks can fill many screens, so no problem may be below them.
   return [
-    chainSection(shown, state),
+    chainSection(state, filter),
     ...others.filter(({ hasProblem }) => hasProblem).map(({ element }) => element),
-    lockSection(shown, state),
+    lockSection(state, filter),
     ...others.filter(({ hasProblem }) => !hasProblem).map(({ element }) => element),
   ];
 }
@@ -81,51 +81,65 @@ function hasLeaderProblem({ locks, formerLeaders }: State): boolean {
   return isSilent || formerLeaders.some(({ isHeld }) => isHeld === false);
 }
 
-function chainSection({ chains }: State, all: State): Child {
-  if (all.chains.length === 0) return undefined;
-  const deadlockedKeys = findDeadlockedKeys(all);
-  const diagrams = chains.map((chain) => chainDiagram(chain, deadlockedKeys));
-  return section('chains', 'Blocking chains', [chains.length, all.chains.length], ...diagrams);
+function chainSection(state: State, filter: string): Child {
+  if (state.chains.length === 0) return undefined;
+  const deadlockedKeys = findDeadlockedKeys(state);
+  const diagrams = state.chains.map((chain) => chainDiagram(chain, deadlockedKeys));
+  return section('chains', 'Blocking chains', { total: diagrams.length, filter }, ...diagrams);
 }
 
-function lockSection(shown: State, all: State): HTMLElement {
-  const locks = shown.locks.filter((lock) => !isLeader(lock));
-  const total = all.locks.filter((lock) => !isLeader(lock)).length + all.unlistedKeys;
-  if (total === 0 && isPartial(all)) return unknownSection('locks', 'Locks', 'Other processes cannot be seen.');
+function lockSection(state: State, filter: string): HTMLElement {
+  const locks = state.locks.filter((lock) => !isLeader(lock));
+  const total = locks.length + state.unlistedKeys;
+  if (total === 0 && isPartial(state)) return unknownSection('locks', 'Locks', 'Other processes cannot be seen.');
 
   const content =
     total > 0
-      ? lockTable(locks, { name: 'locks', allowRevoke: all.allowRevoke, deadlockedKeys: findDeadlockedKeys(all) })
+      ? lockTable(locks, getTableOptions('locks', state))
       : emptyState('No locks to show', 'A lock appears here when it has been held or waited for about two seconds.');
-  return section('locks', isPartial(all) ? 'Locks of this process' : 'Locks', [locks.length, total], content);
+  return section('locks', isPartial(state) ? 'Locks of this process' : 'Locks', { total, filter }, content);
 }
 
-function jobSection({ jobs }: State, all: State): HTMLElement {
-  if (all.jobsError !== undefined) return unknownSection('jobs', 'Jobs', all.jobsError);
+function jobSection({ jobs, jobsError, allowRevoke }: State, filter: string): HTMLElement {
+  if (jobsError !== undefined) return unknownSection('jobs', 'Jobs', jobsError);
 
   const content =
-    all.jobs.length > 0
-      ? jobTable(jobs, all.allowRevoke)
+    jobs.length > 0
+      ? jobTable(jobs, allowRevoke)
       : emptyState('No jobs to show', "Scheduled methods with @Locked and once: 'tick' appear here.");
-  return section('jobs', 'Jobs', [jobs.length, all.jobs.length], content);
+  return section('jobs', 'Jobs', { total: jobs.length, filter }, content);
 }
 
-function leaderSection({ locks, formerLeaders }: State, all: State): HTMLElement {
+function leaderSection(state: State, filter: string): HTMLElement {
+  const { locks, formerLeaders } = state;
   const leaders = locks.filter(isLeader);
-  const total = all.locks.filter(isLeader).length + all.formerLeaders.length;
-  if (total === 0 && isPartial(all)) return unknownSection('leaders', 'Leaders', 'Other processes cannot be seen.');
+  const total = leaders.length + formerLeaders.length;
+  if (total === 0 && isPartial(state)) return unknownSection('leaders', 'Leaders', 'Other processes cannot be seen.');
 
-  const options = { allowRevoke: all.allowRevoke, deadlockedKeys: findDeadlockedKeys(all), formerLeaders };
   const content =
     total > 0
-      ? lockTable(leaders, { name: 'leaders', ...options })
+      ? lockTable(leaders, { ...getTableOptions('leaders', state), formerLeaders })
       : emptyState('No leaders to show', 'The process that runs a @Leader method appears here.');
-  return section('leaders', 'Leaders', [leaders.length + formerLeaders.length, total], content);
+  return section('leaders', 'Leaders', { total, filter }, content);
 }
 
-function section(name: string, title: string, [shown, total]: [number, number], ...content: Child[]): HTMLElement {
+function getTableOptions(name: TableOptions['name'], state: State): TableOptions {
+  const { allowRevoke } = state;
+  return { name, allowRevoke, deadlockedKeys: findDeadlockedKeys(state), longHolds: findLongHolds(state) };
+}
+
+function section(
+  name: string,
+  title: string,
+  { total, filter = '' }: { readonly total: number; readonly filter?: string },
+  ...children: HTMLElement[]
+): HTMLElement {
+  const content = new DocumentFragment();
+  content.append(...children);
+  const shown = applyFilter(content, filter);
+
   const count = shown === total ? String(total) : `${shown} of ${total}`;
-  if (shown > 0 || total === 0) return card(name, title, count, ...content);
+  if (shown > 0 || total === 0) return card(name, title, count, content);
   return card(name, title, count, emptyState('No matches', 'Nothing in this section matches the filter.'));
 }
 

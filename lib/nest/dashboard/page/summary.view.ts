@@ -4,7 +4,8 @@ import type { Lock, State } from './api.js';
 import { h } from './dom.js';
 import { formatCount, formatDuration } from './format.js';
 import { getProblem } from './job.state.js';
-import { isLeader, isLongHold } from './locks.view.js';
+import { isLeader } from './locks.view.js';
+import { findLongHolds } from './long-holds.js';
 import { note, type Tone } from './parts.js';
 import { isPartial } from './status.view.js';
 
@@ -26,20 +27,21 @@ export function summaryTiles(state: State): HTMLElement[] {
   const isLowerBound = state.gaps.some(({ code }) => code === 'omitted' || code === 'unreadable');
   const qualify = (figure: Figure): Figure => (isPartial(state) ? UNKNOWN : { ...figure, isLowerBound });
   return [
-    tile('Held locks', qualify(countHeld(locks, state.unlistedKeys))),
+    tile('Held locks', qualify(countHeld(locks, state))),
     tile('Waiters', qualify(countWaiters(locks))),
     tile('Deadlocks', qualify(countDeadlocks(state))),
     tile('Job problems', state.jobsError === undefined ? countJobProblems(state) : UNKNOWN),
   ];
 }
 
-function countHeld(locks: readonly Lock[], unlistedKeys: number): Figure {
-  const held = locks.filter(({ state }) => state === 'held' || state === 'heldByUnknown');
+function countHeld(locks: readonly Lock[], state: State): Figure {
+  const held = locks.filter((lock) => lock.state === 'held' || lock.state === 'heldByUnknown');
   const oldestMs = Math.max(0, ...held.flatMap(({ holders }) => holders.map(({ ageMs }) => ageMs)));
-  const longHolds = held.filter(({ holders }) => holders.some(isLongHold));
+  const longHolders = findLongHolds(state);
+  const longHolds = held.filter(({ holders }) => holders.some((holder) => longHolders.has(holder)));
   const long = longHolds.length > 0 ? `${formatCount(longHolds.length, 'long hold')}, ` : '';
   return {
-    count: held.length + unlistedKeys,
+    count: held.length + state.unlistedKeys,
     tone: long ? 'warning' : 'info',
     detail: oldestMs > 0 && `${long}oldest ${formatDuration(oldestMs)}`,
     target: held.length > 0 && { section: 'locks', key: longHolds[0]?.key },

@@ -23,6 +23,11 @@ interface Commands {
   outcome(key: string): string;
   lead(key: string): undefined;
   runJob(key: string, work: 'succeed' | 'hang' | 'fail', options?: JobOptions): undefined;
+  ring(key: string, work: 'succeed' | 'hang', options?: JobOptions): undefined;
+  countRuns(): number;
+  register(key: string): undefined;
+  pause(key: string, reason: string): boolean;
+  resume(key: string): boolean;
 }
 
 const TIMEOUT_MS = 120_000;
@@ -159,6 +164,67 @@ describe.each([
       await page.getByRole('button', { name: 'Resume the job shop:done' }).click();
       await confirm(page, 'The bank is back', 'Resumed');
       await pollUntil('the job is scheduled', async () => (await getJobStates(page))['shop:done'] === 'Scheduled');
+    },
+    TIMEOUT_MS,
+  );
+
+  it(
+    'does not end a newer pause than the one in the dialog, and resumes with or without the tick of the pause',
+    async () => {
+      const [web1, web2] = [await startWorker('web-1'), await startWorker('web-2')];
+      const page = await openDashboard();
+
+      for (const key of ['skipped', 'repeated']) {
+        await web1.call('register', key);
+        await pollUntil('the job is listed', async () => `shop:${key}` in (await getJobStates(page)));
+        await web2.call('pause', key, 'The bank is down');
+        await web1.call('ring', key, 'succeed');
+        await web1.call('outcome', key);
+      }
+
+      await web2.call('runJob', 'newer', 'succeed');
+      await web2.call('pause', 'newer', 'The bank is down');
+      await page.getByRole('button', { name: 'Resume the job shop:newer' }).click();
+      await web2.call('resume', 'newer');
+      await web2.call('pause', 'newer', 'A migration');
+      await confirm(page, 'The bank is back', 'Not resumed');
+      await getSection(page, 'Jobs').getByText('A migration').waitFor();
+
+      await page.getByRole('button', { name: 'Resume the job shop:skipped' }).click();
+      await page.getByRole('checkbox', { name: 'Skip that run' }).check();
+      await saveScreenshot(page, `${name}-resume-dialog`, false);
+      await confirm(page, 'The migration has ended', 'Resumed');
+      await web1.call('ring', 'skipped', 'succeed');
+      expect([await web1.call('outcome', 'skipped'), await web1.call('countRuns')]).toEqual(['done', 0]);
+
+      await page.getByRole('button', { name: 'Resume the job shop:repeated' }).click();
+      await confirm(page, 'The bank is back', 'Resumed');
+      await pollUntil('the tick has run', async () => (await web1.call('countRuns')) === 1);
+
+      await page.getByRole('button', { name: 'Pause the job shop:skipped' }).click();
+      expect(await page.getByRole('checkbox').count()).toBe(0);
+    },
+    TIMEOUT_MS,
+  );
+
+  it(
+    'counts no standby as a waiter, and never shows the repeat of a hung run as healthy',
+    async () => {
+      const [web1, web2] = [await startWorker('web-1'), await startWorker('web-2')];
+      const page = await openDashboard();
+      await web1.call('runJob', 'export', 'hang', { maxHold: '10s' });
+      await web2.call('ring', 'export', 'hang', { maxHold: '10s' });
+      // This wait begins later, so the heartbeat that reports it would report the standby too.
+      await web1.call('hang', 'order:1');
+      await web2.call('wait', 'order:1');
+
+      await untilFigures(page, '2 1 0 0');
+      await getSection(page, 'Jobs')
+        .getByText(/ago on web-2/)
+        .waitFor({ timeout: EXPIRY_TIMEOUT_MS });
+
+      expect(await getJobStates(page)).toEqual({ 'shop:export': 'Hung or late' });
+      await saveScreenshot(page, `${name}-second-attempt`);
     },
     TIMEOUT_MS,
   );

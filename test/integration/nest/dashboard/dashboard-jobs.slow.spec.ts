@@ -11,6 +11,7 @@ import type { DashboardState } from '../../../../lib/nest/dashboard/dashboard.me
 import { pollUntil } from '../../../support/timing/poll-until.js';
 import { closeDashboards, startDashboard } from './dashboard.fixture.js';
 
+const DAILY = every(86_400_000);
 const lockers: Locker[] = [];
 
 afterEach(async () => {
@@ -29,7 +30,7 @@ async function startWithJob({ allowRevoke = true, namespace = 'shop' } = {}) {
   const { url, locks } = await startDashboard({ locks: { backend, namespace: 'shop' }, dashboard: { allowRevoke } });
   const other = new Locker(backend, { namespace, heartbeat: false });
   lockers.push(other);
-  await other.job('report', every(86_400_000)).syncSchedule();
+  await other.job('report', DAILY).syncSchedule();
   await pollUntil('the job is listed', async () => (await locks.jobs({ namespace })).length === 1);
 
   const store = async (record: JobRecord): Promise<void> => {
@@ -53,6 +54,17 @@ describe('an unfinished run that no heartbeat reports', () => {
     await store({ run: { ...createRun(10_000), isLate } });
 
     expect(await getHealth(url)).toBe(state);
+  });
+
+  it.each([
+    [0, 0],
+    [1, 0],
+    [3, 2],
+  ])('with the attempt number %i follows %i unfinished attempts, from its start', async (attempt, count) => {
+    const { url, store } = await startWithJob();
+    await store({ run: { ...createRun(0), attempt } });
+
+    expect((await getState(url)).jobs[0]?.health?.unfinishedAttempts).toBe(count);
   });
 
   it('is not interrupted if it ends while the dashboard reads it', async () => {
@@ -90,6 +102,7 @@ describe('pausing a job through the dashboard', () => {
     request(url)
       .post('/locks/api/revoke')
       .send({ ...PAUSE, ...change });
+  const getPause = async (url: string) => (await getState(url)).jobs[0]?.paused;
 
   it('is logged, shows in the next state, and can be undone', async () => {
     const warn = jest.spyOn(Logger.prototype, 'warn');
@@ -99,14 +112,58 @@ describe('pausing a job through the dashboard', () => {
     await post(url).expect(200, { outcome: 'paused' });
     expect((await getState(url)).jobs[0]?.paused).toMatchObject({ reason: PAUSE.reason });
     await post(url).expect(200, { outcome: 'alreadyPaused' });
-    await post(url, { command: 'resume' }).expect(200, { outcome: 'resumed' });
+    const resume = { command: 'resume', pause: await getPause(url) };
+    await post(url, resume).expect(200, { outcome: 'resumed' });
     expect((await getState(url)).jobs[0]?.paused).toBeUndefined();
-    await post(url, { command: 'resume' }).expect(200, { outcome: 'notPaused' });
+    await post(url, resume).expect(200, { outcome: 'notPaused' });
 
     for (const entry of [/pause the job "shop:report".*"first\\nsecond". Outcome: paused/, /resume the.*: resumed/]) {
       expect(warn).toHaveBeenCalledWith(expect.stringMatching(entry));
     }
   });
+
+  it.each(['resume', 'resumeAndSkip'])('%s does not end a newer pause than the one that it names', async (command) => {
+    const { url, other } = await startWithJob();
+    await other.pauseJob('report', { reason: 'The bank is down' });
+    const pause = await getPause(url);
+    await other.resumeJob('report');
+    await other.pauseJob('report', { reason: 'A migration' });
+
+    await post(url, { command, pause }).expect(200, { outcome: 'otherPause' });
+
+    expect(await getPause(url)).toMatchObject({ reason: 'A migration' });
+  });
+
+  it.each([
+    ['resume', 1, /asked to resume the job/],
+    ['resumeAndSkip', 0, /asked to skip the missed ticks and resume the job/],
+  ])('after %s, the tick of the pause runs %i times', async (command, count, entry) => {
+    const warn = jest.spyOn(Logger.prototype, 'warn');
+    const { url, other, store } = await startWithJob();
+    const job = other.job('report', DAILY);
+    const work = jest.fn<() => void>();
+    await store({ settled: 0, next: DAILY.lastDue(Date.now())! });
+    await other.pauseJob('report', { reason: 'The bank is down' });
+    await job.ring(work);
+
+    await post(url, { command, pause: await getPause(url) }).expect(200, { outcome: 'resumed' });
+    await job.ring(work);
+
+    expect(work).toHaveBeenCalledTimes(count);
+    expect(warn).toHaveBeenCalledWith(expect.stringMatching(entry));
+  });
+
+  it.each([undefined, 'now', { since: 'today', reason: 'test' }, { since: '2026-03-10T14:32:10Z' }])(
+    'cannot be undone with the pause %j',
+    async (pause) => {
+      const { url, other } = await startWithJob();
+      await other.pauseJob('report', { reason: 'test' });
+
+      await post(url, { command: 'resume', pause }).expect(400, /`pause`/);
+
+      expect(await getPause(url)).toBeDefined();
+    },
+  );
 
   it.each([
     [{ allowRevoke: false }, {}, 403, /read-only/],
@@ -121,7 +178,8 @@ describe('pausing a job through the dashboard', () => {
     expect((await other.jobStatus('report')).paused).toBeUndefined();
 
     await other.pauseJob('report', { reason: 'test' });
-    await post(url, { command: 'resume', ...change }).expect(status, message);
+    const { paused: pause } = await other.jobStatus('report');
+    await post(url, { command: 'resume', pause, ...change }).expect(status, message);
     expect((await other.jobStatus('report')).paused).toBeDefined();
   });
 });

@@ -326,6 +326,29 @@ describe('with an invented state, the page', () => {
     expect(await getKeys(page)).toEqual(['shop:partner:north']);
   });
 
+  it.each([
+    ['paused', ['shop:paused']],
+    ['bank down', ['shop:paused']],
+    ['failing etimedout', ['shop:failing']],
+    ['pid 1187 interrupted', ['shop:killed']],
+    ['deadlock', ['shop:order:1042', 'shop:sku:lamp']],
+    ['long hold', ['shop:account:a']],
+    ['pid 3561 relay', ['shop:outbox']],
+    ['import:<file>', ['shop:labelled']],
+    ['revoke', []],
+  ])('filters by the words of a row and by its label, but not by its button: %s', async (text, keys) => {
+    const labelled = createLock('shop:labelled', [createHolder(1, 'Files.read', 3, { label: 'import:<file>' })]);
+    const { page } = await openWithState({
+      ...INCIDENT_STATE,
+      locks: [...INCIDENT_STATE.locks, labelled],
+      jobs: JOBS_STATE.jobs,
+    });
+
+    await page.getByRole('searchbox').fill(text);
+
+    expect(await page.locator('th .key').allTextContents()).toEqual(keys);
+  });
+
   it('shows gaps, job states, silent and unknown holders, and invisible characters', async () => {
     const { page, refreshWith } = await openWithState(UNUSUAL_STATE);
 

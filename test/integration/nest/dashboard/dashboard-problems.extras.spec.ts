@@ -41,6 +41,13 @@ const BUSY_STATE: DashboardState = {
   ],
 };
 
+/** A run of `@Interval(180_000)`. The timer may have fired long after the tick, so the next tick can have passed. */
+const createIntervalRun = (age: number, overdue: number): VisibleJob => ({
+  ...createRunningJob('shop:a', 180, age, 'active'),
+  intervalMs: 180_000,
+  overdueMs: overdue * 1_000,
+});
+
 const getTitles = (page: Page): Promise<string[]> => page.locator('section h2 [id]').allTextContents();
 
 describe('an outage', () => {
@@ -167,10 +174,8 @@ it.each([
 describe('a job', () => {
   const failed = createJob('shop:a', 'A.run', 600, 130, 'failed');
   const paused = { since: new Date(NOW), reason: 'A migration' };
-  const afterLongRun = (job: VisibleJob): VisibleJob => ({
-    ...job,
-    lastRun: { ...job.lastRun!, startedAt: new Date(0), endedAt: new Date(300_000) },
-  });
+  const started = createRunningJob('shop:a', 600, 1, 'active');
+  const overdue = createJob('shop:a', 'A.run', 600, 1_330, 'done');
 
   it('shows a distinct state in each situation', async () => {
     const { page } = await openWithState(JOBS_STATE);
@@ -199,11 +204,19 @@ describe('a job', () => {
       { ...createJob('shop:a', 'A.run', 60, 1, 'done'), lastRun: undefined, nextDue: undefined },
     ],
     ['whose run keeps the next one waiting', 'Hung or late', createRunningJob('shop:a', 10, 16, 'active')],
-    ['that is always slow', 'Running', afterLongRun(createRunningJob('shop:a', 3_600, 400, 'active'))],
+    ['whose run is much longer than the last one', 'Running', createRunningJob('shop:a', 180, 70, 'active')],
+    ['whose first run is long', 'Running', { ...createIntervalRun(80, 0), lastRun: undefined }],
+    ['whose run passes a tick before its timer fires again', 'Running', createIntervalRun(80, 70)],
+    ['whose run outlasts its interval', 'Hung or late', createIntervalRun(186, 6)],
     [
-      'whose first run is long',
+      'that starts beside a run that has outlasted maxHold',
       'Hung or late',
-      { ...createRunningJob('shop:a', 600, 61, 'active'), lastRun: undefined },
+      { ...started, nextDue: started.running!.tick },
+    ],
+    [
+      'that starts after an unfinished attempt',
+      'Retrying',
+      { ...started, health: { ...started.health!, unfinishedAttempts: 1 } },
     ],
     ['that catches up', 'Running', { ...createRunningJob('shop:a', 600, 1, 'active'), overdueMs: 60_000 }],
     [
@@ -217,6 +230,43 @@ describe('a job', () => {
     const { page } = await openWithState({ ...EMPTY_STATE, jobs: [job] });
 
     expect(await getJobStates(page)).toEqual({ 'shop:a': state });
+  });
+
+  it.each<[string, boolean, VisibleJob]>([
+    ['is overdue', true, overdue],
+    ['was interrupted, and is overdue', true, createRunningJob('shop:a', 600, 700, 'interrupted')],
+    ['has outlasted maxHold, and is overdue', true, createRunningJob('shop:a', 600, 700, 'pastMaxHold')],
+    ['has failed, and has no next tick', true, { ...failed, nextDue: undefined }],
+    ['has failed, and runs again on time', false, failed],
+    ['delays its next run', false, createRunningJob('shop:a', 600, 700, 'active')],
+    ['has ended its schedule', false, { ...overdue, nextDue: undefined, overdueMs: 0 }],
+  ])('that %s names forgetJob(): %s', async (_, isNamed, job) => {
+    const { page } = await openWithState({ ...EMPTY_STATE, jobs: [job] });
+
+    expect((await getSection(page, 'Jobs').textContent())?.includes('forgetJob()')).toBe(isNamed);
+  });
+
+  it.each([
+    [new Date(NOW), ['UnknownThe backend lost its data before 14:32:10', 'Unknown']],
+    [undefined, ['None recorded', '–']],
+  ])('without a run, whose history was lost at %s, shows %j', async (historyLostAt, cells) => {
+    const job = { ...createJob('shop:a', 'A.run', 600, 1, 'done'), lastRun: undefined, lastSuccess: undefined };
+    const { page } = await openWithState({ ...EMPTY_STATE, jobs: [{ ...job, historyLostAt }] });
+
+    expect((await getSection(page, 'Jobs').locator('td').allTextContents()).slice(1, 3)).toEqual(cells);
+  });
+
+  it.each<[string, boolean, number, VisibleJob[]]>([
+    ['is on time', false, 80, [createIntervalRun(80, 70)]],
+    ['delays its next run', true, 16, [createRunningJob('shop:a', 10, 16, 'active')]],
+    ['cannot be read', true, 80, []],
+  ])('that %s has a lock that counts and ranks as a long hold: %s', async (_, isLong, age, jobs) => {
+    const locks = [createLock('shop:a', [createHolder(1, 'A.run', age, { role: 'job' })]), createBusyLock('shop:b', 2)];
+    const { page } = await openWithState({ ...EMPTY_STATE, locks, jobs });
+
+    expect(await getKeys(page)).toEqual(isLong ? ['shop:a', 'shop:b'] : ['shop:b', 'shop:a']);
+    // The row has a badge, and the tile a note.
+    expect(await page.getByText('long hold').count()).toBe(isLong ? 2 : 0);
   });
 
   it("shows its last success, its instances, its last error and the reason of its pause, with a user's text as text", async () => {
@@ -233,7 +283,9 @@ describe('a job', () => {
 
     expect(await getSection(page, 'Jobs').locator('td').allTextContents()).toEqual([
       expect.stringMatching(/ago on <b>now<\/b> · node-1.*Reason: <b>reason<\/b>/),
-      expect.stringMatching(/on <b>before<\/b> · node-2Last error: <b>Error<\/b> \(<b>\\u202eE+<\/b>\) at 14:32:10/),
+      expect.stringMatching(
+        /on <b>before<\/b> · node-2 · pid 2374Last error: <b>Error<\/b> \(<b>\\u202eE+<\/b>\) at 14:32:10/,
+      ),
       '09:00:00',
       '–',
       'Resume',

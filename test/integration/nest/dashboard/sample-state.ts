@@ -66,7 +66,7 @@ export function createRunningJob(key: string, period: number, age: number, state
   return {
     ...createJob(key, 'ExportJob.run', period, age + period, 'done'),
     running: { tick: ago(age), startedAt: ago(age), ...createOrigin(1) },
-    health: { state, ageMs: age * 1_000 },
+    health: { state, ageMs: age * 1_000, unfinishedAttempts: 0 },
     nextDue: ago(age - period),
     overdueMs: Math.max(0, age - period) * 1_000,
   };
@@ -148,7 +148,7 @@ export const JOBS_STATE: DashboardState = {
     createJob('shop:cron', 'ReportJob.run', 3_600, 1_930, 'done'),
     { ...createJob('shop:interval', 'PollJob.run', 60, 110, 'done'), intervalMs: 60_000 },
     createRunningJob('shop:running', 600, 1, 'active'),
-    createRunningJob('shop:hung', 86_400, 4_000, 'active'),
+    createRunningJob('shop:hung', 3_600, 4_000, 'active'),
     createRunningJob('shop:late', 600, 40, 'pastMaxHold'),
     createRunningJob('shop:silent', 600, 8, 'silent'),
     createRunningJob('shop:killed', 600, 30, 'interrupted'),

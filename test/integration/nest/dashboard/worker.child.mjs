@@ -3,10 +3,15 @@ import { once } from 'node:events';
 import { every, Locker } from 'nestjs-locked/core';
 import { openBackend } from '../../../support/processes/open-backend.mjs';
 
+const DAILY = every(86_400_000);
+
 const [url, instance] = process.argv.slice(2);
 const locks = new Locker(await openBackend(url), { namespace: 'shop', instance });
 /** The promises of the calls that `hang` and `cross` have started, by their first key. They resolve to the outcome. */
 const calls = new Map();
+
+/** The number of runs that `ring` has started in this process. */
+let runCount = 0;
 
 const untilAborted = ({ signal }) => once(signal, 'abort').then(() => signal.throwIfAborted());
 const toOutcome = (call) =>
@@ -61,8 +66,20 @@ const commands = {
         onStart();
         return WORK[work]();
       };
-      calls.set(key, toOutcome(locks.job(key, every(86_400_000), options).ring(run)));
+      calls.set(key, toOutcome(locks.job(key, DAILY, options).ring(run)));
     }),
+  /** Fires the timer of a daily job. Replies at once, because the tick may be paused or run elsewhere. */
+  ring(key, work, options) {
+    const run = () => {
+      runCount++;
+      return WORK[work]();
+    };
+    calls.set(key, toOutcome(locks.job(key, DAILY, options).ring(run)));
+  },
+  countRuns: () => runCount,
+  register: (key) => void locks.job(key, DAILY),
+  pause: (key, reason) => locks.pauseJob(key, { reason }),
+  resume: (key) => locks.resumeJob(key),
 };
 
 process.on('message', async ({ id, command, args }) => {
