@@ -53,5 +53,14 @@ export async function refuseStep(lost: InternalLease): Promise<never> {
 
 /** For a holder whose code does not end together with its call. `release()` marks all others as ended. */
 export function setHolderState(held: Lease | LeaseSet, state: HolderState): void {
-  for (const lease of 'leases' in held ? held.leases : [held]) (lease as InternalLease).holderState = state;
+  for (const lease of listLeasesOf(held)) lease.holderState = state;
+}
+
+/** Call this as soon as the holder's code has thrown. See `failed-holder.ts`. */
+export function recordHolderFailure(held: Lease | LeaseSet): void {
+  for (const lease of listLeasesOf(held)) lease.recordFailure();
+}
+
+function listLeasesOf(held: Lease | LeaseSet): readonly InternalLease[] {
+  return ('leases' in held ? held.leases : [held]) as readonly InternalLease[];
 }

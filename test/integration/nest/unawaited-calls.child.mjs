@@ -1,6 +1,6 @@
 // Makes a nested call that cannot join its holder's lease, and whose wait ends first.
 import { once } from 'node:events';
-import { setImmediate } from 'node:timers/promises';
+import { setImmediate, setTimeout as delay } from 'node:timers/promises';
 import { from, lastValueFrom } from 'rxjs';
 
 const [scenario] = process.argv.slice(2);
@@ -19,6 +19,19 @@ if (scenario === 'failed script') {
   void main();
   await warned;
   hasEnded = false;
+}
+
+if (scenario === 'failed holder') {
+  const holder = locker.using('k', async () => {
+    void locker.using('k', () => console.log('The call has run.'));
+    await delay(800);
+    throw new Error('failed');
+  });
+  await holder.catch(() => undefined);
+  await once(process, 'warning');
+  console.log('The process lives.');
+  await locker.close();
+  process.exit();
 }
 
 if (scenario === 'shutdown and a list of keys') {

@@ -2,15 +2,16 @@
 
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import { setImmediate } from 'node:timers/promises';
+import { setImmediate, setTimeout as delay } from 'node:timers/promises';
 import { Controller, Get, Injectable } from '@nestjs/common';
 import { EventEmitter2, EventEmitterModule, OnEvent } from '@nestjs/event-emitter';
 import PQueue from 'p-queue';
-import { defer, from, isObservable, lastValueFrom, type Observable } from 'rxjs';
+import { defer, from, isObservable, lastValueFrom, type Observable, timeout, TimeoutError } from 'rxjs';
 import request from 'supertest';
 import { afterCommit, Locked, LockService, UseLock } from 'nestjs-locked';
 import { bindLocks } from 'nestjs-locked/testing';
-import { serve, until } from '../../support/nest/application.js';
+import { captureWarnings } from '../../support/capture-warnings.js';
+import { boot, serve, until } from '../../support/nest/application.js';
 import { runNode } from '../../support/processes/run-node.js';
 
 @Injectable()
@@ -180,6 +181,43 @@ describe('a nested call of a @Locked method', () => {
   });
 });
 
+describe('after its holder has waited for 800 ms and thrown', () => {
+  captureWarnings();
+
+  it('a nested call behind timeout() does not overwrite the update of another caller', async () => {
+    const account = bindLocks(new Account());
+    account.balance = 100;
+    let storing: Promise<unknown> | undefined;
+    const withdrawal = account.run(async () => {
+      const remainder = account.balance - 10;
+      storing = account.run(() => (account.balance = remainder));
+      await lastValueFrom(from(storing).pipe(timeout(800)));
+    });
+    const deposit = account.add();
+
+    await expect(withdrawal).rejects.toThrow(TimeoutError);
+    await deposit;
+    await expect(storing).rejects.toThrow('The code that started Account.run has thrown');
+    expect(account.balance).toBe(101);
+  });
+
+  it('a listener under an unawaited emitAsync() still gets its event', async () => {
+    const app = await boot({ imports: [EventEmitterModule.forRoot()], providers: [Account] });
+    const account = app.get(Account);
+    let emitting: Promise<unknown> | undefined;
+    const holder = account.run(async () => {
+      emitting = app.get(EventEmitter2).emitAsync('deposit');
+      await delay(800);
+      throw new Error('failed');
+    });
+
+    await expect(holder).rejects.toThrow('failed');
+    await emitting;
+    await app.close();
+    expect(account.balance).toBe(1);
+  });
+});
+
 it('joins an outer lease from a transaction and from afterCommit()', async () => {
   class Orders {
     @Locked('order', { transaction: true })
@@ -200,7 +238,8 @@ it('joins an outer lease from a transaction and from afterCommit()', async () =>
 });
 
 describe('in a process of its own', () => {
-  const run = (scenario: string) => runNode(['test/integration/nest/unawaited-calls.child.mjs', scenario]);
+  const run = (scenario: string, env = process.env) =>
+    runNode(['test/integration/nest/unawaited-calls.child.mjs', scenario], { env });
 
   it.each(['void', 'timer'])('the unhandled error of a call (%s) is a warning', async (scenario) => {
     const output = expect.stringMatching(/Nobody has handled the error .*`reentrant: true`[^]*The process lives/);
@@ -214,6 +253,22 @@ describe('in a process of its own', () => {
       expect(await run(scenario)).toEqual({ code: 0, output });
     },
   );
+
+  it('the refusal of a call whose holder has thrown is a warning, and keeps the exit code', async () => {
+    const output = expect.stringMatching(/Nobody has handled the error .*has thrown while[^]*The process lives/);
+    expect(await run('failed holder')).toEqual({ code: 0, output });
+  });
+
+  it('the error names the compiler target first, and no spy', async () => {
+    const { output } = await run('void', {});
+    expect(output).toMatch(/does not seem to await it\. If the holder .* below ES2017, as in Nx's .*`reentrant: true`/);
+    expect(output).not.toContain('spy');
+  });
+
+  it.each(['VITEST', 'JEST_WORKER_ID', 'NODE_TEST_CONTEXT'])('with %s, it first advises a wrapper', async (name) => {
+    const { output } = await run('void', { [name]: '1' });
+    expect(output).toMatch(/does not seem to await it\. If a spy .* wrapper function.* below ES2017/);
+  });
 
   it('a script whose holder has failed with that error lives, but exits with 1', async () => {
     expect(await run('failed script')).toEqual({ code: 1, output: expect.stringContaining('The process lives') });

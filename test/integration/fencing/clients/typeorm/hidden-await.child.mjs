@@ -4,7 +4,7 @@ import { bindLocks, provideFakeLocks } from 'nestjs-locked/testing';
 import { DataSource } from 'typeorm';
 import { importFrom } from '../../../../support/fencing/open-client.mjs';
 
-const [url, call, innerOptions] = process.argv.slice(2);
+const [url, call, innerOptions, outerOptions] = process.argv.slice(2);
 const transactional = await importFrom('clients', 'typeorm-transactional');
 transactional.initializeTransactionalContext({ storageDriver: 'ASYNC_LOCAL_STORAGE' });
 const dataSource = await new DataSource({ type: 'postgres', url }).initialize();
@@ -29,7 +29,7 @@ function decorate(name, ...decorators) {
   const descriptor = Object.getOwnPropertyDescriptor(Orders.prototype, name);
   Object.defineProperty(Orders.prototype, name, Reflect.decorate(decorators, Orders.prototype, name, descriptor));
 }
-decorate('pay', Locked('order'), transactional.Transactional());
+decorate('pay', Locked('order', JSON.parse(outerOptions)), transactional.Transactional());
 decorate('reserve', Locked('order', JSON.parse(innerOptions)));
 
 const orders = bindLocks(new Orders(), provideFakeLocks());

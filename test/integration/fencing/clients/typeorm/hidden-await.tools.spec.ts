@@ -4,16 +4,22 @@ import { runNode } from '../../../../support/processes/run-node.js';
 const CHILD = 'test/integration/fencing/clients/typeorm/hidden-await.child.mjs';
 const bank = useBank('postgres');
 
-const runChild = (call: string, innerOptions = {}) => runNode([CHILD, bank.url, call, JSON.stringify(innerOptions)]);
+const runChild = (call: string, innerOptions = {}, outerOptions = {}) =>
+  runNode([CHILD, bank.url, call, JSON.stringify(innerOptions), JSON.stringify(outerOptions)]);
 
 describe('a nested call behind @Transactional() of typeorm-transactional', () => {
-  it('fails with an error that first advises `reentrant: true`, and names the decorator', async () => {
-    const output = expect.stringMatching(/Orders\.reserve.*set `reentrant: true` on it.*@Transactional\(\).*Otherwise/);
+  it('fails with an error that names the decorator, and advises `reentrant: true` for it', async () => {
+    const output = expect.stringMatching(/Orders\.reserve.*@Transactional\(\).*set `reentrant: true` on it/);
     expect(await runChild('awaited', { wait: 100 })).toEqual({ code: 1, output });
   });
 
   it('joins the lease without a warning if it is awaited and has `reentrant: true`', async () => {
     expect(await runChild('awaited', { reentrant: true })).toEqual({ code: 0, output: 'reserved\npaid\n' });
+  });
+
+  it('joins the lease without the option if both methods have `transaction`', async () => {
+    const options = { transaction: true };
+    expect(await runChild('awaited', options, options)).toEqual({ code: 0, output: 'reserved\npaid\n' });
   });
 
   it.each([
