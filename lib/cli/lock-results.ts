@@ -1,12 +1,38 @@
 /* Interprets the results of `list()` and `inspect()` for the commands that share them. */
 
 import { isLockError } from '../core/contract/errors.js';
+import { hasUpperCaseId, lowerCaseIds } from '../core/keys/id-case.js';
 import type { Locker } from '../core/locker.js';
 import type { Gap, LockInspection, LockList } from '../core/operations/lock-info.js';
 import { quote } from '../core/util/record-text.js';
 import type { Claim } from '../core/recipes/claims/claim.js';
 import { EXIT } from './exit-codes.js';
 import type { Output } from './output/output.js';
+
+/**
+ * Returns the spelling of a key that is in use. An application locks an upper-case ID in lower case, unless the key belongs
+ * to a job or a leader, or the application allows `key-spelling`.
+ */
+export async function findKeyInUse(locker: Locker, key: string): Promise<string> {
+  if (!hasUpperCaseId(key)) return key;
+  const lower = lowerCaseIds(key);
+  const { holders, unknownHolders } = await locker.inspect(lower);
+  return holders.length + unknownHolders > 0 ? lower : key;
+}
+
+/** Like {@link findKeyInUse}, for the keys that start with `prefix`. */
+export async function listInEitherSpelling(
+  locker: Locker,
+  prefix: string | undefined,
+  limit: number | undefined,
+): Promise<LockList> {
+  if (prefix !== undefined && hasUpperCaseId(prefix)) {
+    const converted = await locker.list({ prefix: lowerCaseIds(prefix), limit });
+    if (converted.locks.length > 0) return converted;
+  }
+
+  return await locker.list({ prefix, limit });
+}
 
 /** Adds the claim on the same key. A claim that cannot be read becomes a gap, so that the lock is still shown. */
 export async function addClaim(

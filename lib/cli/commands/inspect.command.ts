@@ -1,7 +1,7 @@
 import { JSON_FLAG } from '../arguments.js';
 import type { Command } from '../command.js';
 import { EXIT } from '../exit-codes.js';
-import { addClaim, getResultExitCode, warnAboutOtherNamespaces } from '../lock-results.js';
+import { addClaim, findKeyInUse, getResultExitCode, warnAboutOtherNamespaces } from '../lock-results.js';
 import { printChains, printGaps, printLockDetails } from '../output/lock-views.js';
 import { styled } from '../output/output.js';
 import { Target } from '../target.js';
@@ -20,7 +20,7 @@ export const inspect: Command = {
     const key = args.getKey();
     const target = new Target(args);
     return target.withLocker('inspect', async (locker) => {
-      const lock = await addClaim(locker, await locker.inspect(key));
+      const lock = await addClaim(locker, await locker.inspect(await findKeyInUse(locker, key)));
 
       if (args.isSet('json')) {
         stdout.json(lock);

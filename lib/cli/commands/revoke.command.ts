@@ -5,7 +5,7 @@ import { JSON_FLAG } from '../arguments.js';
 import type { Command } from '../command.js';
 import { CliError } from '../errors.js';
 import { EXIT } from '../exit-codes.js';
-import { addClaim, findBackendGap, warnAboutOtherNamespaces } from '../lock-results.js';
+import { addClaim, findBackendGap, findKeyInUse, warnAboutOtherNamespaces } from '../lock-results.js';
 import {
   describeGap,
   describeProcess,
@@ -53,7 +53,7 @@ export const revoke: Command = {
   },
 
   execute(args, { stdout, stderr }) {
-    const key = args.getKey();
+    const givenKey = args.getKey();
     const request = parseRevokeRequest(args);
     const waitMs = args.getDuration('wait');
     const target = new Target(args);
@@ -61,11 +61,12 @@ export const revoke: Command = {
     return target.withLocker('inspect', async (locker) => {
       if (args.isSet('claim')) {
         output.line(styled('dim', `Claim in ${target.describe()}`));
-        const result = await revokeClaim(locker, target.getFullKey(key), request.token, args.isSet('yes'), output);
+        const result = await revokeClaim(locker, target.getFullKey(givenKey), request.token, args.isSet('yes'), output);
         if (args.isSet('json')) stdout.json(result);
         return result.outcome === 'revoked' ? EXIT.ok : EXIT.problem;
       }
 
+      const key = await findKeyInUse(locker, givenKey);
       const inspection = await locker.inspect(key);
       const gap = findBackendGap(inspection.gaps);
       if (gap) throw new CliError(`${quote(inspection.key)} was not revoked. ${describeGap(gap)}`, EXIT.unavailable);

@@ -23,9 +23,13 @@ import { runUnderLease } from '../run/run-under-lease.js';
 import { SignalRelay } from '../run/signal-relay.js';
 import { Target } from '../target.js';
 import { prepareSettings } from '../../core/prepared-calls.js';
+import { refuseUpperCaseId } from '../../core/diagnostics/id-case.js';
+import { getProbe } from '../../core/locker-probe.js';
 
 /** A shorter lease leaves less than 100 ms to kill the command before the key can be granted again. */
 const MIN_LEASE_MS = 1_000;
+/** The ID may be part of the application's namespace or of a job's key, which keep their spelling. */
+const UNKNOWN_SPELLING = 'this command cannot know which spelling the application locks';
 const SEPARATOR_ADVICE = 'Put -- between the key and the command: nestjs-locked run <key> -- <command>';
 
 export const run: Command = {
@@ -91,6 +95,7 @@ export const run: Command = {
       // Other processes can read this name, so it omits the arguments, which may contain passwords.
       const method = `nestjs-locked run ${basename(program).slice(0, 50)}`;
       const fullKey = target.getFullKey(key);
+      refuseUpperCaseId(key, target.namespace, getProbe(locker).context.strict, UNKNOWN_SPELLING);
       progress?.line(`Locking ${quote(fullKey)} in ${target.describe()}`);
       await warnAboutOtherNamespaces(locker, fullKey, stderr);
       const held = await acquire(locker, key, { wait, lease, minHold, method }, signals, progress);

@@ -5,6 +5,11 @@ import { warnOnce } from '../warnings/warn.js';
 /** `<id>` or `<dto.id>` as in a key template, or `${id}` in a string that lacks its backticks. */
 const PLACEHOLDER = /<[\p{ID_Continue}$.]+>|\$\{[\p{ID_Continue}$.]+\}/u;
 
+/** Whether the whole text is one placeholder. */
+export function isPlaceholder(text: string): boolean {
+  return PLACEHOLDER.exec(text)?.[0] === text;
+}
+
 /** Warns about a key that was built in code and has a placeholder. The text may be real data, so this does not throw. */
 export function warnAboutUnfilledTemplates(keys: unknown): void {
   for (const key of Array.isArray(keys) ? (keys as unknown[]) : [keys]) {

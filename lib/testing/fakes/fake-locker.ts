@@ -13,7 +13,8 @@ import type { Schedule } from '../../core/recipes/once/schedule.js';
 import { ignorePresets } from '../../nest/metadata/preset.table.js';
 import { allowDirectCalls } from '../../nest/schedule/direct-calls.js';
 import { EndlessWaits } from './endless-waits.js';
-import { FakeBackend, type FakeKeys } from './fake-backend.js';
+import { FakeBackend } from './fake-backend.js';
+import type { FakeKeys } from './fake-keys.js';
 import { simulateTimeouts } from './job-timeouts.js';
 
 type Keys = string | readonly string[];

@@ -3,7 +3,7 @@ import { LockBusyError, type LockError } from '../../core/contract/errors.js';
 import { prepare } from '../../core/contract/prepare.js';
 import type { Job } from '../../core/recipes/once/job.js';
 import { addInterceptor } from '../../core/util/intercept.js';
-import type { FakeKeys } from './fake-backend.js';
+import type { FakeKeys } from './fake-keys.js';
 
 const preparedJobs = new WeakSet<Job>();
 

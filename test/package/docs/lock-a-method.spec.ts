@@ -16,9 +16,9 @@ import { importExample } from './import-example.js';
 const LOCK_A_METHOD = 'docs/guides/lock-a-method.md';
 const LOCK_SERVICE = 'docs/guides/lock-service.md';
 
-type Options = Pick<LockModuleOptions, 'maxHold' | 'strict'>;
+type Options = Pick<LockModuleOptions, 'maxHold' | 'strict' | 'wait'>;
 type Example = Record<
-  'build' | 'pay' | 'placeOrder' | 'publish' | 'rebuild' | 'rebuildIfFree',
+  'build' | 'pay' | 'placeOrder' | 'publish' | 'rebuild' | 'rebuildIfFree' | 'report',
   (id: number | string, requestKey?: string) => Promise<unknown>
 >;
 
@@ -110,6 +110,20 @@ it('placeOrder() locks only a request that has an Idempotency-Key, in either cas
     callWhileHeldAndFree(app, `order-request:7:${requestKey}`, () => example.placeOrder(7, key));
   expect(await call(requestKey.toUpperCase())).toEqual(['LOCK_BUSY', 'placed']);
   for (const key of [undefined, '']) expect(await call(key)).toEqual(['placed', 'placed']);
+});
+
+it('report() excludes both the old and the new spelling during a change of its key', async () => {
+  allowWarnings(/^NESTJS_LOCKED_KEY /);
+  const id = '0B7E4C1A-5D3F-4A9E-8C2B-6F1D0E9A7B35';
+  const example = await startMethods('docs/reference/keys.md', 'Change the spelling of a key', {
+    wait: 0,
+    strict: { allow: ['key-spelling'] },
+  });
+
+  for (const spelling of [id, id.toLowerCase()]) {
+    const [whileHeld, whileFree] = await callWhileHeldAndFree(app, `order:${spelling}`, () => example.report(id));
+    expect([whileHeld, whileFree]).toEqual(['LOCK_BUSY', 'a report']);
+  }
 });
 
 it('publish() rejects a UUID in upper case, which finds the same row under another key', async () => {

@@ -62,6 +62,38 @@ describe('the key of a record that was built from a missing value', () => {
       },
     );
 
+    it.each([
+      ['user:NaN', '`NaN`'],
+      ['NaN:profile', '`NaN`'],
+      ['NaN', '`NaN`'],
+      ['report:Invalid Date:7', '`Invalid Date`'],
+      ['user:<id>', 'formatKey'],
+      ['user:<dto.id>:profile', 'formatKey'],
+      ['user:${id}', 'formatKey'],
+    ])('is refused if a whole part is missing: %s', async (key, advice) => {
+      const error = await failure(call(new Fixture({ namespace: 'shop' }).locker, key));
+      expect(error).toBeInstanceOf(LockKeyError);
+      expect(error).toMatchObject({ key: `shop:${key}`, message: expect.stringContaining(advice) });
+      expect(String(error)).toContain("allow: ['key-record-missing-value']");
+    });
+
+    it.each(['mail:<a@b.example>', 'user:NaNcy', 'user:nan', 'user:', 'label:Invalid Dates'])(
+      'accepts %s',
+      async (key) => {
+        await call(new Fixture().locker, key);
+        expect(warnings).toEqual([]);
+      },
+    );
+
+    it('causes only a warning for such text inside a part, which can be a real value', async () => {
+      await call(new Fixture().locker, `token-${name}:x7-NaN-q2`);
+      await call(new Fixture().locker, `search-${name}:List<String>`);
+      expect(warnings).toEqual([
+        expect.stringContaining('contains `NaN`'),
+        expect.stringContaining('looks like a template'),
+      ]);
+    });
+
     it('is refused even after formatKey has built the same text', async () => {
       const key = formatKey`search:${'undefined'}`;
       await expect(call(new Fixture().locker, key)).rejects.toThrow(LockKeyError);
