@@ -153,6 +153,11 @@ export function isLateTask(session: ClientSession): boolean {
   return findRun(session)?.hasEnded === true;
 }
 
+/** Whether a timer that fired after the failure of the session's run has started the calling code. */
+export function isLateTimer(session: unknown): boolean {
+  return findRun(session)?.unit.isInLateTimer === true;
+}
+
 /** Whether the server has confirmed the commit of the session's latest run. */
 export function hasSessionCommitted(session: unknown): boolean {
   return latestRuns.get(session as ClientSession)?.hasCommitted === true;

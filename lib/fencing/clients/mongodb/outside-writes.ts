@@ -1,11 +1,11 @@
 // Refuses a write that the code of a fenced transaction sends on the transaction's client, but without its session.
 
 import { ContextSlot } from '../../../core/async-context/context-slot.js';
-import { addInterceptor } from '../../../core/util/intercept.js';
+import { addInterceptor, intercept, type Method } from '../../../core/util/intercept.js';
 import { getFields } from '../../check/result-rows.js';
 import { clientScopes } from '../../transaction/scope/current-transaction.js';
 import { checkQueryOutside } from '../../transaction/scope/query.checks.js';
-import { findRunOnClient, isFencedSession } from './late-operations.js';
+import { findRunOnClient, isFencedSession, isLateTimer } from './late-operations.js';
 
 const PROBLEM = 'wrote outside its fenced transaction. This is unsafe: the write is neither fenced nor rolled back.';
 const WITH_DRIVER =
@@ -45,7 +45,10 @@ export function checkWrite(target: unknown, session: unknown): void {
 /** Unlike Mongoose's other writes, `save()` and `create()` do not pass `session: null` on to the driver. */
 export function watchMongoose(connection: object, client: object): void {
   mongooseClients.add(client);
-  const { prototype } = getFields(getFields(getFields(connection)['base'])['Model']) as { prototype?: object };
+  const { Model, transactionAsyncLocalStorage } = getFields(getFields(connection)['base']);
+  if (transactionAsyncLocalStorage) intercept(transactionAsyncLocalStorage, 'getStore', hideFromLateTimer);
+
+  const { prototype } = getFields(Model) as { prototype?: object };
   if (!prototype || watchedPrototypes.has(prototype)) return;
   watchedPrototypes.add(prototype);
 
@@ -56,4 +59,10 @@ export function watchMongoose(connection: object, client: object): void {
       return savedWithoutSession.run(collectionName, save, ...args);
     });
   }
+}
+
+/** Mongoose would give the ended session to the operations of a late timer (see late-timers.ts). */
+function hideFromLateTimer(args: unknown[], getStore: Method): unknown {
+  const store = getStore(...args);
+  return store !== undefined && isLateTimer(getFields(store)['session']) ? undefined : store;
 }

@@ -13,7 +13,8 @@
  * repeats, and every call gets the error. The `allow` list of `strict` does not apply to the queries of a run.
  *
  * The tasks that a failed run has left running can neither begin a fenced transaction, nor write with TypeORM or a
- * joined client. This has no time limit, so a timer that must outlive a run belongs in `detached()`.
+ * joined client. This has no time limit, so a loop that must outlive a run belongs in `detached()`. The callback of a timer
+ * is no such task (see late-timers.ts).
  */
 
 import { createOwnCommitError } from '../transaction.errors.js';

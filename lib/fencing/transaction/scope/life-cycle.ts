@@ -13,8 +13,8 @@
  * timeout.
  *
  * After the transaction has failed, `strict` refuses a leftover task's writes on the client, and its calls of a method that
- * would have joined. One lease length after the rollback, both only cause a warning, because the task may be a timer that
- * lives on. The outer method may always retry itself.
+ * would have joined. One lease length after the rollback, both only cause a warning, because the task may be a polling loop
+ * that lives on. The outer method may always retry itself. The callback of a timer is no leftover task (see late-timers.ts).
  */
 
 export type UnitState =

@@ -27,6 +27,7 @@ import {
   type TestDatabase,
 } from './rule.js';
 import { POSTGRES_RULES, readPooledSettings, SQL_RULES } from './sql.rules.js';
+import { TIMER_RULES } from './timer.rules.js';
 
 // Postgres.js prints the server's notices, and Sequelize a failed COMMIT.
 allowWarnings(/there is no transaction in progress/, /^Committing transaction .* failed/);
@@ -53,7 +54,7 @@ export function describeFencedTransaction(subject: AnySubject): void {
     } else describeRules<TestClient, TestDatabase>(subject, 1, rules);
     // These depend little on the server, and the quick run has them for the same clients on PostgreSQL.
     const hasCallRules = IS_FULL_RUN || subject.database.engine !== 'mariadb';
-    const ofCalls = hasCallRules ? { ...METHOD_RULES, ...PART_RULES, ...BATCH_CONTEXT_RULES } : {};
+    const ofCalls = hasCallRules ? { ...METHOD_RULES, ...PART_RULES, ...BATCH_CONTEXT_RULES, ...TIMER_RULES } : {};
     describeRules<TestClient, TestDatabase>(subject, 4, { ...INJECTED_RULES, ...ofCalls });
   });
 }

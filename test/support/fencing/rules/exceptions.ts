@@ -18,6 +18,7 @@ import { type MYSQL_RULES, writeAroundTruncate } from './mysql.rules.js';
 import { PART_RULES, watchRead } from './part.rules.js';
 import { type Context, decline, DECLINED, ignoreErrors, type SqlContext, UNCHANGED, type Work } from './rule.js';
 import { insertWithoutAwait, type POSTGRES_RULES, readSettings, type SQL_RULES } from './sql.rules.js';
+import { leaveSleepingBranches, TIMER_RULES } from './timer.rules.js';
 
 type Title = keyof (typeof COMMIT_RULES &
   typeof BATCH_RULES &
@@ -28,6 +29,7 @@ type Title = keyof (typeof COMMIT_RULES &
   typeof METHOD_RULES &
   typeof PART_RULES &
   typeof CALL_RULES &
+  typeof TIMER_RULES &
   typeof SQL_RULES &
   typeof POSTGRES_RULES &
   typeof MYSQL_RULES);
@@ -106,6 +108,7 @@ export const EXCEPTIONS: readonly Exception[] = [
       ...PART_RULES,
       ...BATCH_RULES,
       ...BATCH_CONTEXT_RULES,
+      ...TIMER_RULES,
     }) as Title[],
     clients: /^the MongoDB driver/,
     instead: 'does not start with `transaction: true`, which needs Mongoose',
@@ -207,6 +210,19 @@ export const EXCEPTIONS: readonly Exception[] = [
     instead: "keeps the server's timeouts without `mysqlIdleTimeout`",
     async check(context: SqlContext) {
       expect(await context.run((tx) => readSettings(context, tx))).toMatch(/^28800s 50s/);
+    },
+  },
+  // The header of lib/fencing/transaction/scope/query-decision.ts
+  {
+    rules: ['refuses the write of a leftover branch that sleeps first, also in a method that a timer has called'],
+    clients: /^TypeORM on/,
+    instead: 'stores that write, which would not have joined with `joinRepositories: false`',
+    async check(context) {
+      const branches = await leaveSleepingBranches(context, await context.start(defineService()));
+      expect([branches, await context.database.balances()]).toEqual([
+        ['fulfilled', 'fulfilled'],
+        [100, 0, 100],
+      ]);
     },
   },
   // The header of lib/fencing/transaction/scope/turns.ts

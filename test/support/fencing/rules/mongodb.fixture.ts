@@ -108,7 +108,7 @@ export function mongooseClient(
       const transactions = (host ? fencing.clsTransactions(host, own) : own) as typeof own;
       const on = (session: unknown) => ({ session: session as never });
       const current = () =>
-        transactionAsyncLocalStorage ? {} : on(host?.tx ?? fencing.currentTransaction(connection));
+        transactionAsyncLocalStorage ? {} : on(host ? host.tx : fencing.currentTransaction(connection));
       return {
         module: { options: { transactions } },
         transact: (held, work, options = {}) => fencing.fencedTransaction(transactions, held, options, work),
@@ -117,6 +117,7 @@ export function mongooseClient(
         read: async (id) => (await Account.findById(id, null, current()))?.balance,
         write: (_id, balance) => Account.updateOne({ _id }, { balance }, current()).exec(),
         writeInjected: (_id, balance) => Account.updateOne({ _id }, { balance }).exec(),
+        hasHost: host !== undefined,
         insert: (session, _id) => Account.create([{ _id, balance: 0 }], on(session)),
         listEndings,
         close: () => connection.close(),

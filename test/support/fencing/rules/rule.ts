@@ -35,6 +35,8 @@ export interface TestClient {
   write(id: number, balance: number): Promise<unknown>;
   /** Writes on the injected client, without asking for the transaction. Omit it if `write` does that. */
   readonly writeInjected?: TestClient['write'] | undefined;
+  /** Whether `write` uses `txHost.tx` of nestjs-cls, as every service of such an application does. */
+  readonly hasHost?: boolean;
   /** Inserts an account with a balance of 0 on `tx`, immediately. */
   insert(tx: object, id: number): Promise<unknown>;
   /** Returns each way in which a callback could end its transaction. */

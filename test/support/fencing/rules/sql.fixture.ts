@@ -83,7 +83,11 @@ export function registeredClient(name: string, database: SqlDatabase): Subject<S
     name,
     database,
     async open(poolSize) {
-      const { transactions, read, write, writeInjected, query, close } = await openClient(name, database.url, poolSize);
+      const { transactions, txHost, read, write, writeInjected, query, close } = await openClient(
+        name,
+        database.url,
+        poolSize,
+      );
       const withText = operateWithSql(async (tx, sql) => await transactions.query(tx, sql));
       let canEndItself = false;
       await transactions.transaction(async (tx) => (canEndItself = hasMethods(tx, 'commit', 'rollback')));
@@ -101,6 +105,7 @@ export function registeredClient(name: string, database: SqlDatabase): Subject<S
         read,
         write,
         writeInjected,
+        hasHost: txHost !== undefined,
         close,
       };
     },

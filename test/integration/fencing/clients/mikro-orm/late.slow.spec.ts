@@ -8,6 +8,7 @@ import { ENGINES, useBank } from '../../../../support/fencing/bank.fixture.js';
 import { createLocker } from '../../../../support/fencing/leases.fixture.js';
 import { getClientName, MAJOR_VERSIONS } from '../../../../support/fencing/mikro-orm/versions.fixture.js';
 import { type OpenClient, openClient } from '../../../../support/fencing/open-client.mjs';
+import { inTimer } from '../../../../support/fencing/rules/timer.rules.js';
 import { Gate } from '../../../../support/gate.js';
 
 /** Only version 7 has `getKysely()`. */
@@ -136,6 +137,19 @@ describe.each(ENGINES)('on %s', (engine) => {
       for (let microtasks = 0; microtasks < 40; microtasks++)
         await expectNoCommit((tx) => getStatus(commit(tx, microtasks)));
       await expectNothingStored();
+    });
+
+    it("can flush in a timer after a rollback, without storing the failed method's changes", async () => {
+      const em = client.transactions.client as Manager;
+      let flushed: Promise<unknown> | undefined;
+      const call = run(async () => {
+        await client.write(1, 0);
+        flushed = inTimer(() => client.write(2, 0).then(() => em.flush()));
+        await decline();
+      });
+      await expect(call).rejects.toThrow('declined');
+      await flushed;
+      expect(await bank.balances()).toEqual([100, 0, 100]);
     });
   });
 });

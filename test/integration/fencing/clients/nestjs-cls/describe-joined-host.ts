@@ -5,6 +5,7 @@ import { memory } from 'nestjs-locked';
 import type { useBank } from '../../../../support/fencing/bank.fixture.js';
 import { createHost } from '../../../../support/fencing/open-client.mjs';
 import { defineService } from '../../../../support/fencing/rules/method.rules.js';
+import { inTimer } from '../../../../support/fencing/rules/timer.rules.js';
 import { DECLINED, UNCHANGED } from '../describe-joining.js';
 
 interface Subject<Client> {
@@ -45,6 +46,20 @@ export function describeJoinedHost<Client extends object>(
     await service.outer(write);
     await app.close();
     expect([await bank.balances(), warnings]).toEqual([[102, 100, 100], []]);
+  });
+
+  it('stores the write of a timer that a nested transaction has started before the rollback', async () => {
+    const joined = await open(true);
+    const { host, app, service } = await start(joined, joined);
+    let written: Promise<unknown> | undefined;
+    const startTimer = async () => {
+      written = inTimer(async () => await add(host.tx));
+      throw DECLINED;
+    };
+    await expect(service.outer(() => host.withTransaction(startTimer))).rejects.toBe(DECLINED);
+    await written;
+    await app.close();
+    expect([await bank.balances(), warnings]).toEqual([[101, 100, 100], []]);
   });
 
   it.each(['does not join', 'is not the registered one'])('warns if the client of the host %s', async (problem) => {
