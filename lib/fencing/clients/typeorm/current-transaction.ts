@@ -2,6 +2,7 @@ import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../../core/contract/errors.js';
 import type { Lease } from '../../../core/lease/lease.js';
 import type { LeaseSet } from '../../../core/lease/lease-set.js';
+import { refuseInnerCall } from '../../transaction/refused-call.js';
 import {
   adviseOnMissingTransaction,
   encloses,
@@ -85,7 +86,7 @@ export function assertNoOpenTransaction(dataSource: DataSource, lease?: Lease | 
   // SQLite runs one transaction at a time, so two callers could wait for each other forever.
   const isIndependent = open.every((scope) => !encloses(scope, lease) && unwrapped.options.type !== 'better-sqlite3');
   if (isIndependent && queryRunner?.isTransactionActive !== true) return;
-  throw new LockUsageError(
+  throw refuseInnerCall(
     'A transaction is already open on this DataSource. The lock would be released before the outer transaction commits, so the next ' +
       'holder would not see its writes. Use currentTransaction() in the inner method, or remove the outer transaction. ' +
       WHO_JOINS,

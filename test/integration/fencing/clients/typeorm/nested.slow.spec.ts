@@ -11,6 +11,7 @@ import {
   createStock,
   FIXTURE_ENGINES,
 } from '../../../../support/fencing/fencing.fixture.js';
+import { refusalOf } from '../../../../support/refusal-of.js';
 
 describe.each(FIXTURE_ENGINES)('nested transactions on %s', (engine) => {
   let fixture: FencingFixture;
@@ -31,7 +32,7 @@ describe.each(FIXTURE_ENGINES)('nested transactions on %s', (engine) => {
   };
 
   it.each(['fencedTransaction', 'plainTransaction'] as const)('rejects a new transaction inside %s', async (name) => {
-    await outer[name](async () => {
+    const call = outer[name](async () => {
       for (const inner of Object.values(outer)) {
         const attempt = inner(() => Promise.resolve());
         await expect(attempt).rejects.toThrow(LockUsageError);
@@ -40,6 +41,9 @@ describe.each(FIXTURE_ENGINES)('nested transactions on %s', (engine) => {
         );
       }
     });
+    // Only a fenced transaction fails with a refusal that it has caught.
+    const failure = name === 'fencedTransaction' ? refusalOf('fencing-refused-call') : undefined;
+    expect([await call.catch((error: unknown) => error)]).toMatchObject([failure]);
   });
 
   it("rejects a new transaction if the DataSource's manager is already in one, as with typeorm-transactional", async () => {
