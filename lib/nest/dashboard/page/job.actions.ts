@@ -51,7 +51,7 @@ function describeOutcome({ outcome }: JobCommandResponse): HTMLElement {
       return notice(
         'warning',
         'Not resumed',
-        'The job has been paused again since you opened this dialog. Nothing was changed. Close it to see the new reason.',
+        'The job has been paused again since you opened this dialog, and its row shows the new reason. Nothing was changed.',
       );
   }
 }

@@ -327,7 +327,7 @@ describe('with an invented state, the page', () => {
   });
 
   it.each([
-    ['paused', ['shop:paused']],
+    ['paused since', ['shop:paused']],
     ['bank down', ['shop:paused']],
     ['failing etimedout', ['shop:failing']],
     ['pid 1187 interrupted', ['shop:killed']],
