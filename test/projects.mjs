@@ -105,6 +105,7 @@ export const PROJECTS = {
       'pgbouncer',
       'faketime',
       'chromium',
+      'promtool',
       'tools/checks',
       'tools/docs',
     ],

@@ -14,6 +14,9 @@ export const LOOKUP_KEY = `${PREFIX}lookup`;
 /** Like {@link LOOKUP_KEY}, for many pages. */
 export const PAGE_LOOKUP_KEY = `${PREFIX}lookup.pages`;
 
+/** Changes whenever a job is paused or resumed. */
+export const JOB_REVISION_KEY = `${PREFIX}jobs.revision`;
+
 export function getSlotKey(slot: number): string {
   return `${PREFIX}heartbeat.${String(slot)}`;
 }

@@ -23,6 +23,7 @@ export const PROGRAMS = {
   maven: { program: 'mvn', packages: ['maven'] },
   python: { program: 'python3', packages: ['python3'] },
   chromium: { program: 'chromium', packages: ['chromium'] },
+  promtool: { program: 'promtool', packages: ['prometheus'] },
   curator: {
     program: 'javac',
     packages: ['default-jdk-headless', 'libcurator-recipes-java', 'libslf4j-java'],

@@ -160,7 +160,7 @@ describe('a paused job', () => {
     const locker = await startProcess();
     await operator.pauseJob('settle', REASON);
     await tick(2, [locker]);
-    await locker.close();
+    await Promise.all([locker.close(), operator.close()]);
 
     expect((await fixture.countLeaks()).timers).toBe(0);
   });
@@ -368,12 +368,14 @@ describe('pauseJob() and resumeJob()', () => {
 
   it('report that nothing has changed, and a second pause replaces only the reason', async () => {
     await startProcess();
-    await expect(operator.resumeJob('settle')).resolves.toBe(false);
     await operator.pauseJob('settle', REASON);
     await fixture.clock.advance(1_000);
 
     await expect(operator.pauseJob('settle', { reason: 'Still migrating' })).resolves.toBe(false);
     expect((await operator.jobStatus('settle')).paused).toEqual({ since: new Date(start), reason: 'Still migrating' });
+
+    await operator.resumeJob('settle');
+    await expect(operator.resumeJob('settle')).resolves.toBe(false);
   });
 
   it.each([

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { Registry } from 'prom-client';
 import { registerLockMetrics } from 'nestjs-locked/prom-client';
 import { every } from '../../../lib/core/recipes/once/schedule.js';
+import { JOB_REVISION_KEY } from '../../../lib/core/operations/record-keys.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
 import { FakeCache } from '../../support/core/fake-cache.js';
 import { blackhole, fails } from '../../support/core/faulty-backend.js';
@@ -115,8 +116,8 @@ describe.each(EXPORTERS)('metrics with %s', (_name, createExporter) => {
     await advance(9_999);
     expect((await exporter.scrape()).values('job_overdue_seconds')).toEqual([overdueMs / 1000]);
     // The job's record and its facts are separate marks.
-    const operations = fixture.backend.calls.slice(requests).map(({ operation }) => operation);
-    expect(operations).toEqual(['ping', 'readMark', 'readMark']);
+    const calls = fixture.backend.calls.slice(requests).filter(({ key }) => key !== JOB_REVISION_KEY);
+    expect(calls.map(({ operation }) => operation)).toEqual(['ping', 'readMark', 'readMark']);
   });
 
   test('counts the runs of a job by their outcome', async () => {

@@ -7,6 +7,9 @@ import { type JobRuntime, retryThrottled } from './job-runtime.js';
 import { DEFAULT_CATCH_UP_MS, type Schedule } from './schedule.js';
 import { reportUnrunTicks } from './unrun-ticks.js';
 
+/** The timer of a running process fires slightly more than one interval after its last call, and must come first. */
+const TIMER_DRIFT_MS = 1_000;
+
 /** What a process reads when a schedule starts. */
 export interface StartSnapshot extends JobRecordSnapshot {
   readonly facts: JobFacts;
@@ -17,6 +20,21 @@ export interface StartSnapshot extends JobRecordSnapshot {
 /** Each restart resets the timer of an interval, so a process may never live long enough to see it fire. */
 export function getDefaultCatchUpMs({ intervalMs }: Schedule): number {
   return intervalMs === undefined ? DEFAULT_CATCH_UP_MS : Infinity;
+}
+
+/**
+ * Returns how long a starting process leaves an unsettled tick to the timers of other processes. The timer of an interval is
+ * not aligned with the ticks, so the tick is only missed when a whole interval has passed since the last run. Until then, a
+ * script that starts the application would take it from a healthy server.
+ */
+export function getIntervalDelayMs({ record, now }: StartSnapshot, schedule: Schedule, tick: number): number {
+  const { intervalMs, hasAlignedTimer } = schedule;
+  const { run, last, settled } = record;
+  if (intervalMs === undefined || hasAlignedTimer || run?.tick === tick) return 0;
+
+  // Before the first run, `settled` is when the first timer started.
+  const lastStart = Math.max(...[run?.since, last?.since, settled].map((time) => time ?? -Infinity));
+  return Math.max(0, lastStart + intervalMs + TIMER_DRIFT_MS - now);
 }
 
 /** Neither a pause nor the wait behind other jobs makes a tick older. */

@@ -2,7 +2,8 @@ import type { BackendClient } from '../../backend/backend-client.js';
 import { LockBackendError } from '../../contract/errors.js';
 import { getMaxRecordLength } from '../../contract/marks.js';
 import { getJobFactsKey } from '../../contract/derived-key.js';
-import { type JobFacts, parseJobFacts, serializeJobFacts } from './job-facts.js';
+import { getActivePause, type JobFacts, parseJobFacts, serializeJobFacts } from './job-facts.js';
+import { type PauseFacts, restorePause } from './lost-pause.js';
 
 /** The facts of a job as they were read from the backend. */
 export interface JobFactsSnapshot {
@@ -16,9 +17,13 @@ export interface JobFactsSnapshot {
 /** Returns the new facts, or `undefined` to leave them as they are. It is called again after a conflict. */
 export type FactsChange = (facts: JobFacts, now: number) => JobFacts | undefined;
 
-/** Reads and writes the facts of one job. Every write is a compare-and-set. */
+/**
+ * Reads and writes the facts of one job. Every write is a compare-and-set. It remembers the latest pause that it has read or
+ * written, and each update stores that pause again if the backend has lost it.
+ */
 export class JobFactsRepository {
   readonly #markKey: string;
+  #known: PauseFacts = {};
 
   /** @param key the job's full key */
   constructor(
@@ -28,11 +33,20 @@ export class JobFactsRepository {
     this.#markKey = getJobFactsKey(key);
   }
 
+  /** Whether the job was paused when this repository last read or wrote its facts. */
+  get isPaused(): boolean {
+    return getActivePause(this.#known) !== undefined;
+  }
+
   /** @throws LockBackendError if the mark is invalid. It may have contained a pause, so the job must not run */
   async read(): Promise<JobFactsSnapshot> {
     const { text, now } = await this.client.readMark(this.#markKey);
     const facts = text === undefined ? {} : parseJobFacts(text);
-    if (facts) return { facts, text, now };
+
+    if (facts) {
+      this.#remember(facts);
+      return { facts, text, now };
+    }
 
     const message = `The mark "${this.#markKey}" of this job is invalid, or comes from a newer release. Upgrade, or delete it from the backend, which can end a pause of the job.`;
     throw new LockBackendError(message, { key: this.key, outcome: 'not-applied' });
@@ -46,12 +60,27 @@ export class JobFactsRepository {
    */
   async update(change: FactsChange, known?: JobFactsSnapshot): Promise<JobFactsSnapshot & { previous: JobFacts }> {
     for (let snapshot = known ?? (await this.read()); ; snapshot = await this.read()) {
-      const { facts: previous, now } = snapshot;
-      const facts = change(previous, now);
+      const { now } = snapshot;
+      const restored = restorePause(snapshot.facts, this.#known);
+      const previous = restored ?? snapshot.facts;
+      const facts = change(previous, now) ?? restored;
       if (!facts) return { ...snapshot, previous };
 
       const text = serializeJobFacts(facts, getMaxRecordLength(this.client.backend));
-      if (await this.client.replaceMark(this.#markKey, snapshot.text, text)) return { facts, text, now, previous };
+      if (!(await this.client.replaceMark(this.#markKey, snapshot.text, text))) continue;
+
+      this.#remember(facts);
+      return { facts, text, now, previous };
     }
+  }
+
+  /** Reads the facts, and stores a lost pause again. */
+  refresh(): Promise<JobFactsSnapshot> {
+    return this.update(() => undefined);
+  }
+
+  #remember(facts: JobFacts): void {
+    const { pause, skippedUntil } = restorePause(facts, this.#known) ?? facts;
+    this.#known = { pause, skippedUntil };
   }
 }

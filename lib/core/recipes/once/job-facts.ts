@@ -35,6 +35,8 @@ export interface ErrorKind {
 export interface JobFacts {
   /** The latest pause. */
   readonly pause?: Pause | undefined;
+  /** The latest `resumeJob()` that found no pause to end. It applies to a pause that the backend had lost at that time. */
+  readonly idleResume?: { readonly at: number; readonly skip: boolean } | undefined;
   /** When the job was last resumed with `skip`. No run starts for a tick up to this time. */
   readonly skippedUntil?: number | undefined;
   /** The machine's time zone, if the job's ticks depend on it. */
@@ -63,6 +65,11 @@ export interface JobFacts {
 /** Returns the job's pause, unless it has ended. */
 export function getActivePause({ pause }: JobFacts): Pause | undefined {
   return pause?.until === undefined ? pause : undefined;
+}
+
+/** Returns when `resumeJob()` was last called, or `-Infinity`. */
+export function getLastResumeTime({ pause, idleResume }: JobFacts): number {
+  return Math.max(pause?.until ?? -Infinity, idleResume?.at ?? -Infinity);
 }
 
 /** Whether the time is within the job's latest pause. */
@@ -134,6 +141,7 @@ export function parseJobFacts(text: string): JobFacts | undefined {
       facts['pause'],
       ({ since, reason, until = 0 }) => isTime(since) && isText(reason) && isTime(until),
     ) &&
+    isOptionalPart(facts['idleResume'], ({ at, skip }) => isTime(at) && typeof skip === 'boolean') &&
     isOptionalPart(facts['run'], isOrigin) &&
     isOptionalPart(facts['last'], isOrigin) &&
     isOptionalPart(facts['lastError'], ({ name, code = '', at }) => isText(name) && isText(code) && isTime(at)) &&

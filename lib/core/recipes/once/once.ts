@@ -21,6 +21,7 @@ import type { Lease } from '../../lease/lease.js';
 import { runCallback } from './job-callback.js';
 import type { JobRecord, SettledRecord } from './job-record.js';
 import { type JobRecordSnapshot, JobRecordRepository } from './job-record.repository.js';
+import { recordEndWithoutStart } from './lost-start.js';
 import type { OnceKeys } from './once-keys.js';
 import { createLostError, executeRun, type RecordedRun, releaseUnlessStarted } from './recorded-run.js';
 
@@ -112,11 +113,10 @@ export class Once {
 
       const ended = start.since + Math.round(this.context.clock.mono() - startedAt);
       const options = { label: this.settings.label, keepMs: this.keepMs };
-      const isRecorded = await records.replaceWithRetry(
-        start.text,
-        toSettledRecord(start.since, ended, 'done'),
-        options,
-      );
+      const settled = toSettledRecord(start.since, ended, 'done');
+      const isRecorded =
+        (await records.replaceWithRetry(start.text, settled, options)) ||
+        (await recordEndWithoutStart(records, givenLease, settled, options));
       if (!isRecorded) throw createLostError(givenLease, { completed: true, result: attempt.value });
       return attempt;
     } finally {

@@ -36,10 +36,15 @@ export function storeScheduleFacts(job: JobRuntime): Promise<JobFactsSnapshot> {
  */
 export function confirmScheduleFacts(job: JobRuntime): Promise<JobFactsSnapshot> {
   return job.facts.update((facts) => {
-    const own = describe(job.definition.schedule);
     checkZone(job, facts);
-    return isEmpty(facts) && !isEmpty(own) ? { ...facts, ...own } : undefined;
+    return restoreScheduleFacts(facts, job.definition.schedule);
   });
+}
+
+/** Returns `undefined` if the facts already describe a schedule, or this one has none. */
+export function restoreScheduleFacts(facts: JobFacts, schedule: Schedule): JobFacts | undefined {
+  const own = describe(schedule);
+  return isEmpty(facts) && !isEmpty(own) ? { ...facts, ...own } : undefined;
 }
 
 function describe({ machineZone, intervalMs, hasAlignedTimer }: Schedule): ScheduleFacts {

@@ -4,7 +4,7 @@ import { CronJob } from 'cron';
 import { lockChannels, LockService, type RuntimeJobOptions, type TickEvent } from 'nestjs-locked';
 import { gate, watch } from '../../../support/core/fixture.js';
 import { subscribeTo } from '../../../support/subscribe-to.js';
-import { formatTime, HOUR, SECOND, sleep, useFleet } from './fleet.js';
+import { formatTime, HOUR, MINUTE, SECOND, sleep, useFleet } from './fleet.js';
 
 const fleet = useFleet();
 
@@ -131,6 +131,66 @@ describe.each<[string, Start]>([
     await stayDownUntil(start, '05T04:59:00');
     await start({ catchUp: '10m' });
     expect(fleet.runs).toEqual([]);
+  });
+});
+
+describe('an hourly @Interval whose timer fires at half past', () => {
+  /** Starts a process that exits after ten seconds, and returns how often it has run the job. */
+  async function runScript(): Promise<number> {
+    let count = 0;
+    const script = await startInterval({}, () => count++);
+    await fleet.advance(10 * SECOND);
+    await fleet.stop(script);
+    return count;
+  }
+
+  async function startServer(): Promise<INestApplicationContext> {
+    await fleet.advanceTo('05T02:30:00');
+    return await startInterval();
+  }
+
+  it.each([
+    ['before its first run', '05T03:10:00'],
+    ['between a tick and its run', '05T04:10:00'],
+    ['just before a run', '05T04:29:55'],
+  ])('loses no tick to a script that starts %s', async (_, time) => {
+    await startServer();
+    await fleet.advanceTo(time);
+    expect(await runScript()).toBe(0);
+
+    await fleet.advanceTo('05T04:31:00');
+    expect([fleet.runs, missed]).toEqual([['05T03:00:00', '05T04:00:00'], []]);
+  });
+
+  it('is caught up one interval after its last run by a process that has replaced the server', async () => {
+    const server = await startServer();
+    await fleet.advanceTo('05T04:10:00');
+    await fleet.stop(server);
+    await startInterval();
+
+    await fleet.advanceTo('05T04:29:59');
+    expect(fleet.runs).toEqual(['05T03:00:00']);
+    await fleet.advanceTo('05T04:30:02');
+    expect(fleet.runs).toEqual(['05T03:00:00', '05T04:00:00']);
+  });
+
+  it('runs each tick although no process lives for an hour', async () => {
+    let server = await startServer();
+
+    for (let i = 0; i < 8; i++) {
+      await fleet.advance(25 * MINUTE);
+      await fleet.stop(server);
+      server = await startInterval();
+    }
+
+    expect([fleet.runs, missed]).toEqual([['05T03:00:00', '05T04:00:00', '05T05:00:00'], []]);
+  });
+
+  it('is caught up at once with `catchUp`', async () => {
+    await startServer();
+    await fleet.advanceTo('05T03:10:00');
+    await startInterval({ catchUp: '1h' });
+    expect(fleet.runs).toEqual(['05T03:00:00']);
   });
 });
 

@@ -1,0 +1,40 @@
+import type { JobRecord } from './job-record.js';
+import { JobRecordRepository, type JobRecordSnapshot } from './job-record.repository.js';
+
+/** How far a scheduled job has got, as far as this process has seen. */
+export interface JobProgress {
+  readonly settled: number;
+  readonly next: number | undefined;
+  /** Whether any run has ended. */
+  readonly hasRun: boolean;
+}
+
+/** The record of a scheduled job. It remembers the job's progress, which never goes back, so that it can be restored. */
+export class ProgressRepository extends JobRecordRepository {
+  #progress: JobProgress | undefined;
+
+  get progress(): JobProgress | undefined {
+    return this.#progress;
+  }
+
+  override async read(): Promise<JobRecordSnapshot> {
+    const snapshot = await super.read();
+    this.#remember(snapshot.record);
+    return snapshot;
+  }
+
+  override async replace(
+    expected: string | undefined,
+    record: JobRecord,
+    keepMs?: number,
+  ): Promise<string | undefined> {
+    const text = await super.replace(expected, record, keepMs);
+    if (text !== undefined) this.#remember(record);
+    return text;
+  }
+
+  #remember({ settled, next, last }: JobRecord): void {
+    if (settled === undefined || settled < (this.#progress?.settled ?? -Infinity)) return;
+    this.#progress = { settled, next, hasRun: last !== undefined || this.#progress?.hasRun === true };
+  }
+}

@@ -1,0 +1,51 @@
+import type { JobFacts } from './job-facts.js';
+import type { JobRecord } from './job-record.js';
+import type { JobRuntime } from './job-runtime.js';
+import type { JobProgress } from './progress.repository.js';
+import { getNextField } from './schedule.js';
+import { restoreScheduleFacts } from './schedule-facts.js';
+import { settleSkippedTicks } from './skipped-ticks.js';
+
+/**
+ * Stores again what the backend has lost of a job: its pause, its schedule, and the ticks that this process has seen settled.
+ * Past runs are not restored. The fact `historyLostAt` says that they are unknown.
+ *
+ * The facts come first, so that a paused job never looks overdue, and a job without history never looks new.
+ */
+export async function restoreJob(job: JobRuntime): Promise<void> {
+  const { records, facts, timer, definition } = job;
+  // Taken before the read, because a run that ends meanwhile would make the reply look like an earlier copy.
+  const { progress } = records;
+
+  if (!progress || timer.isStopped()) {
+    await facts.refresh();
+    return;
+  }
+
+  const { record } = await records.read();
+  const isHistoryLost = isBehind(record, progress) || (progress.hasRun && !record.last);
+
+  const snapshot = await facts.update((stored, now): JobFacts | undefined => {
+    // If the facts name a run, they were not lost, and a newer deployment has removed those of this schedule.
+    const restored = stored.run ? undefined : restoreScheduleFacts(stored, definition.schedule);
+    const needsNote = isHistoryLost && stored.historyLostAt === undefined;
+    return needsNote ? { ...(restored ?? stored), historyLostAt: now } : restored;
+  });
+
+  if (isBehind(record, progress)) await restoreProgress(job, progress);
+  await settleSkippedTicks(records, snapshot.facts, definition.schedule);
+}
+
+async function restoreProgress({ records, definition }: JobRuntime, progress: JobProgress): Promise<void> {
+  const { settled, next } = progress;
+  const nextField = next === undefined ? getNextField(definition.schedule, settled) : { next };
+  // A run in the record may have started since the loss, and a write would make its final compare-and-set fail.
+  await records.update((current) =>
+    isBehind(current, progress) && !current.run ? { ...current, settled, ...nextField } : undefined,
+  );
+}
+
+/** `settled` never goes back, unless the backend has lost data. */
+function isBehind({ settled = -Infinity }: JobRecord, progress: JobProgress): boolean {
+  return settled < progress.settled;
+}

@@ -1,0 +1,384 @@
+// The memory backend imitates a server that loses its marks and keeps its locks. `redis-jobs.spec.ts` restarts real servers.
+import { createServerChangeReporter } from '../../../lib/core/backend/server-changes.js';
+import { getJobFactsKey } from '../../../lib/core/contract/derived-key.js';
+import { currentTick, every, type JobOptions, type JobWork, Locker } from '../../../lib/core/index.js';
+import { getCatalogueKey, JOB_REVISION_KEY } from '../../../lib/core/operations/record-keys.js';
+import { fails, FaultyBackend, never } from '../../support/core/faulty-backend.js';
+import { failure, Fixture, gate, watch } from '../../support/core/fixture.js';
+
+const HOUR = 3_600_000;
+const POLL_MS = 5_000;
+const REASON = { reason: 'Migrating the ledger' };
+const KEY = 'settle';
+const MARKS = [KEY, getJobFactsKey(KEY), getCatalogueKey(0), JOB_REVISION_KEY];
+
+let fixture: Fixture;
+let start: number;
+/** The ticks whose runs have started, in hours after `start`. */
+let started: number[];
+/** Each tells one process that it has reached a new server. */
+let reporters: (() => void)[];
+
+beforeEach(() => {
+  fixture = new Fixture({ heartbeat: false });
+  start = fixture.clock.wall();
+  [started, reporters] = [[], []];
+});
+
+const getJob = (locker: Locker, options?: JobOptions) => locker.job(KEY, every(HOUR), options);
+const getBackend = (locker: Locker) => locker.backend as FaultyBackend;
+const getStatus = () => fixture.locker.jobStatus(KEY);
+const at = (hours: number) => new Date(start + hours * HOUR);
+const record: JobWork = () => void started.push((Number(currentTick()) - start) / HOUR);
+
+function connect(): Locker {
+  const backend = new FaultyBackend(fixture.clock, fixture.real);
+  reporters.push(createServerChangeReporter(backend));
+  return new Locker(backend, { clock: fixture.clock, heartbeat: false, logger: { warn: () => undefined } });
+}
+
+async function startProcess(): Promise<Locker> {
+  const locker = connect();
+  await getJob(locker).catchUp(HOUR, record);
+  await fixture.clock.advance(0);
+  return locker;
+}
+
+/** Calls the job from a process that exits afterwards, such as the command line. */
+async function runCommand<T>(command: (locker: Locker) => Promise<T>): Promise<T> {
+  const locker = connect();
+  const result = await command(locker);
+  await locker.close();
+  return result;
+}
+
+const advanceToTick = () => fixture.clock.advance(HOUR - ((fixture.clock.wall() - start) % HOUR));
+
+async function tick(...lockers: Locker[]): Promise<void> {
+  await advanceToTick();
+  const ringing = watch(Promise.all(lockers.map((locker) => getJob(locker).ring(record))));
+  await fixture.clock.advance(1_000);
+  expect(ringing.state).toBe('done');
+}
+
+const takeSnapshot = () => Promise.all(MARKS.map(async (key) => (await fixture.real.marks.read(key)).text));
+
+/** Replaces all marks by those of the snapshot. No process is told. */
+async function loseData(snapshot: (string | undefined)[] = []): Promise<void> {
+  for (const [index, text] of (await takeSnapshot()).entries()) {
+    const kept = snapshot[index];
+    await fixture.real.marks.replace(MARKS[index]!, text, kept ?? 'gone', kept === undefined ? 0 : undefined);
+  }
+}
+
+async function reconnect(): Promise<void> {
+  for (const report of reporters) report();
+  await fixture.clock.advance(0);
+}
+
+async function restart(snapshot?: (string | undefined)[]): Promise<void> {
+  await loseData(snapshot);
+  await reconnect();
+}
+
+async function readHistoryLostAt(): Promise<unknown> {
+  const { text = '{}' } = await fixture.real.marks.read(getJobFactsKey(KEY));
+  return (JSON.parse(text) as { historyLostAt?: number }).historyLostAt;
+}
+
+describe('the schedule of a job', () => {
+  it('is restored at once, so that a missed tick becomes overdue', async () => {
+    const locker = await startProcess();
+    await tick(locker);
+    await restart();
+
+    const restored = { key: KEY, nextDue: at(2), intervalMs: HOUR, overdueMs: 0, lastRun: undefined };
+    expect(await fixture.locker.jobs()).toMatchObject([restored]);
+    expect(await readHistoryLostAt()).toBe(fixture.clock.wall());
+
+    await locker.close();
+    await advanceToTick();
+    await fixture.clock.advance(700);
+    expect((await getStatus()).overdueMs).toBe(700);
+  });
+
+  it.each([
+    ['loses its data', false],
+    ['loads a snapshot', true],
+  ])('is restored at the next poll if the backend %s unannounced, and no tick is repeated', async (_, hasSnapshot) => {
+    const locker = await startProcess();
+    const snapshot = hasSnapshot ? await takeSnapshot() : [];
+    await tick(locker);
+    await loseData(snapshot);
+    await fixture.clock.advance(POLL_MS);
+    await startProcess();
+
+    expect(await getStatus()).toMatchObject({ nextDue: at(2), overdueMs: 0 });
+    expect(started).toEqual([1]);
+  });
+
+  it('still has the tick that became due before the restore', async () => {
+    const locker = await startProcess();
+    await advanceToTick();
+    await fixture.clock.advance(1_000);
+    await restart();
+    await getJob(locker).ring(record);
+
+    expect(started).toEqual([1]);
+  });
+
+  it('is restored after the new server has failed at first', async () => {
+    const locker = await startProcess();
+    await tick(locker);
+    const down = fails(new Error('LOADING'));
+    const { always } = getBackend(locker);
+    always.readMark = (apply, clock, call) => (call.key === JOB_REVISION_KEY ? apply() : down(apply, clock, call));
+    await restart();
+    delete always.readMark;
+    await fixture.clock.advance(POLL_MS);
+
+    expect(await fixture.locker.jobs()).toMatchObject([{ nextDue: at(2) }]);
+  });
+
+  it('is not restored by a process whose timer is stopped', async () => {
+    getJob(await startProcess()).setTimerCheck(() => true);
+    await restart();
+
+    expect((await getStatus()).nextDue).toBeUndefined();
+  });
+
+  it('has no lost history if the new server has kept its data', async () => {
+    await startProcess();
+    await reconnect();
+    await fixture.clock.advance(2 * POLL_MS);
+
+    expect(await readHistoryLostAt()).toBeUndefined();
+  });
+
+  it('has lost its history if a new process has created the record first', async () => {
+    await tick(await startProcess());
+    await loseData();
+    await startProcess();
+    await reconnect();
+
+    expect(await readHistoryLostAt()).toBe(fixture.clock.wall());
+  });
+
+  it('costs one request per poll while nothing changes, however many jobs there are', async () => {
+    const locker = connect();
+    await Promise.all(Array.from({ length: 50 }, (_, i) => locker.job(`tenant ${i}`, every(HOUR)).syncSchedule()));
+    await fixture.clock.advance(POLL_MS);
+    const { calls } = getBackend(locker);
+    calls.length = 0;
+    await fixture.clock.advance(4 * POLL_MS);
+
+    expect(calls.map(({ operation, key }) => [operation, key])).toEqual(Array(4).fill(['readMark', JOB_REVISION_KEY]));
+  });
+});
+
+describe('a paused job', () => {
+  async function expectPausedThroughTick(locker: Locker, since: Date): Promise<void> {
+    await tick(locker);
+    expect(started).toEqual([]);
+    expect(await getStatus()).toMatchObject({ paused: { ...REASON, since }, overdueMs: 0 });
+  }
+
+  it('stays paused if its process has learned of the pause from a poll', async () => {
+    const locker = await startProcess();
+    await fixture.clock.advance(POLL_MS);
+    await runCommand((cli) => cli.pauseJob(KEY, REASON));
+    await fixture.clock.advance(POLL_MS);
+    await restart();
+
+    await expectPausedThroughTick(locker, new Date(start + POLL_MS));
+  });
+
+  it('stays paused if the data is lost right after its own process has paused it', async () => {
+    const locker = await startProcess();
+    await locker.pauseJob(KEY, REASON);
+    await restart();
+
+    await expectPausedThroughTick(locker, at(0));
+  });
+
+  it('stays paused if only a process without the job knows of the pause', async () => {
+    await (await startProcess()).close();
+    await connect().pauseJob(KEY, REASON);
+    await fixture.clock.advance(HOUR / 2);
+    await restart();
+
+    await expectPausedThroughTick(await startProcess(), at(0));
+  });
+
+  it('stays paused if the server loads a snapshot with an earlier, ended pause', async () => {
+    const locker = await startProcess();
+    await runCommand((cli) => cli.pauseJob(KEY, { reason: 'Earlier' }));
+    await runCommand((cli) => cli.resumeJob(KEY));
+    await fixture.clock.advance(POLL_MS);
+    const snapshot = await takeSnapshot();
+    await runCommand((cli) => cli.pauseJob(KEY, REASON));
+    await fixture.clock.advance(POLL_MS);
+    await restart(snapshot);
+
+    await expectPausedThroughTick(locker, new Date(start + POLL_MS));
+  });
+});
+
+describe('a resumed job', () => {
+  async function startPaused(): Promise<Locker> {
+    const locker = await startProcess();
+    await runCommand((cli) => cli.pauseJob(KEY, REASON));
+    await fixture.clock.advance(POLL_MS);
+    return locker;
+  }
+
+  it.each([
+    ['loses its data', false],
+    ['loads a snapshot with the pause', true],
+  ])('stays resumed if the server %s', async (_, hasSnapshot) => {
+    const locker = await startPaused();
+    const snapshot = hasSnapshot ? await takeSnapshot() : [];
+    await runCommand((cli) => cli.resumeJob(KEY));
+    await fixture.clock.advance(POLL_MS);
+    await restart(snapshot);
+    await tick(locker);
+
+    expect(started).toEqual([1]);
+  });
+
+  it.each(['first', 'last'])('stays resumed if the only process that knows it reconnects %s', async (position) => {
+    const locker = await startPaused();
+    await connect().resumeJob(KEY);
+    await loseData();
+
+    for (const report of position === 'first' ? reporters.toReversed() : reporters) {
+      report();
+      await fixture.clock.advance(0);
+    }
+
+    await tick(locker);
+    expect(started).toEqual([1]);
+  });
+
+  it.each([
+    [false, [1, 2]],
+    [true, [2]],
+  ])('stays resumed if the pause was missing at the time, with `skip: %s`', async (skip, ticks) => {
+    const locker = await startPaused();
+    await tick(locker);
+    await loseData((await takeSnapshot()).with(MARKS.indexOf(getJobFactsKey(KEY)), undefined));
+    await runCommand((cli) => cli.resumeJob(KEY, { skip }));
+    await fixture.clock.advance(POLL_MS);
+    await tick(locker);
+
+    expect(started).toEqual(ticks);
+  });
+
+  it('is no longer polled by a process that does not run it', async () => {
+    await (await startPaused()).close();
+    await connect().resumeJob(KEY);
+
+    expect((await fixture.countLeaks()).timers).toBe(0);
+  });
+
+  it('leaves nothing behind if its key is misspelt', async () => {
+    await startProcess();
+    const operator = connect();
+
+    expect(await failure(operator.resumeJob('setle'))).toMatchObject({ code: 'LOCK_USAGE' });
+    await fixture.clock.advance(POLL_MS);
+    expect(getBackend(operator).count('replaceMark')).toBe(0);
+  });
+});
+
+describe('a run that keeps its lock while the backend loses its start', () => {
+  const losses: [string, (snapshot: (string | undefined)[]) => Promise<unknown>][] = [
+    ['nobody notices', () => loseData()],
+    ['the record is restored', () => restart()],
+    ['a snapshot is loaded', (snapshot) => loseData(snapshot)],
+    ['a new process creates the record', () => loseData().then(startProcess)],
+  ];
+
+  describe.each<[string, JobOptions]>([
+    ['a job', {}],
+    ['a job with maxHold', { maxHold: '1m' }],
+  ])('of %s', (_, options) => {
+    it.each(losses)('is recorded and not repeated if %s', async (_name, lose) => {
+      const [locker, standby] = [await startProcess(), await startProcess()];
+      await advanceToTick();
+      const snapshot = await takeSnapshot();
+      const end = gate();
+      const running = watch(getJob(locker, options).ring((lease) => end.opened.then(() => record(lease))));
+      await fixture.settle();
+      const waiting = watch(getJob(standby, options).ring(record));
+      await fixture.clock.advance(100);
+      await lose(snapshot);
+      end.open();
+      await fixture.clock.advance(1_000);
+
+      expect([running.state, waiting.state, started]).toEqual(['done', 'done', [1]]);
+      expect(await getStatus()).toMatchObject({ lastRun: { tick: at(1), outcome: 'done' }, nextDue: at(2) });
+    });
+  });
+
+  it('of once() returns its result, and is remembered for `keep`', async () => {
+    const once = () => fixture.locker.once(KEY, { keep: '1m' }, () => loseData().then(() => 'seeded'));
+
+    await expect(once()).resolves.toBe('seeded');
+    await expect(once()).resolves.toBeUndefined();
+    await fixture.clock.advance(60_001);
+    await expect(once()).resolves.toBe('seeded');
+  });
+
+  it('of once() is recorded under both spellings of an upper-case ID', async () => {
+    const given = 'order:3F2504E0-4F89-41D3-9A0C-0305E82C3301';
+    const keys = [given, given.toLowerCase()];
+    const readAll = () => Promise.all(keys.map(async (key) => (await fixture.real.marks.read(key)).text));
+
+    const result = await fixture.locker.once(given, async () => {
+      for (const [index, text] of (await readAll()).entries())
+        await fixture.real.marks.replace(keys[index]!, text, 'gone', 0);
+      return 'shipped';
+    });
+
+    expect(result).toBe('shipped');
+    for (const text of await readAll()) expect(text).toContain('"outcome":"done"');
+  });
+
+  it('of once() is recorded over a snapshot with an earlier attempt', async () => {
+    await failure(fixture.locker.once(KEY, () => Promise.reject(new Error('Not yet'))));
+    const snapshot = await takeSnapshot();
+    await fixture.clock.advance(1_000);
+
+    await expect(fixture.locker.once(KEY, () => loseData(snapshot).then(() => 'seeded'))).resolves.toBe('seeded');
+    await expect(connect().once(KEY, () => 'again')).resolves.toBeUndefined();
+  });
+});
+
+describe('once() that loses both its lock and its start', () => {
+  async function startAndLose() {
+    const end = gate();
+    const running = failure(fixture.locker.once(KEY, () => end.opened));
+    await fixture.settle();
+    fixture.backend.always.renew = never;
+    await fixture.clock.advance(11_000);
+    await loseData();
+    return () => (end.open(), running);
+  }
+
+  it('reports the loss, but is not repeated', async () => {
+    const finish = await startAndLose();
+
+    expect(await finish()).toMatchObject({ code: 'LOCK_LOST', completed: true });
+    await expect(connect().once(KEY, () => 'again')).resolves.toBeUndefined();
+  });
+
+  it('leaves the record to an attempt that has started since', async () => {
+    const finish = await startAndLose();
+    void connect().once(KEY, never);
+    await fixture.settle();
+
+    expect(await finish()).toMatchObject({ code: 'LOCK_LOST' });
+    expect(await getStatus()).toMatchObject({ lastRun: undefined, running: { startedAt: new Date(start + 11_000) } });
+  });
+});
