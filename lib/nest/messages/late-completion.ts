@@ -3,47 +3,36 @@
  * sends the completion as a message of its own, which older versions mishandle on Kafka. The client receives an extra
  * `null`, and NestJS 10 loses a completion that arrives while it is still sending the value.
  *
- * This check only warns. Holding the value back until the release would join it to the completion, but global
- * interceptors would then receive it outside the lock, and would never receive that of an endless Observable.
+ * So such a call ends as with `awaitRelease: false`. Holding the value back until the release would also join it to the
+ * completion, but global interceptors would then receive it outside the lock, and would never receive that of an endless
+ * Observable.
  */
 
-import { type Observable, tap } from 'rxjs';
-import { warnOnce } from '../../core/warnings/warn.js';
-import type { HandlerSource } from './lock-attempt.js';
+import type { Settings } from '../../core/contract/options.js';
+import { DONE } from '../results/held-subscription.js';
+import { createAttempt, type HandlerCall, type LockAttempt } from './lock-attempt.js';
 
-/** Watches the reply to one request, and warns once per handler if it completes late. */
-export class LateCompletionCheck {
-  /** The handler, from its start until the release that its call waits for. */
-  #holder: string | undefined;
+/**
+ * Like {@link createAttempt}, but a handler whose reply is emitted under the lock does not wait for the release. Any other
+ * handler does, so that its reply can still report a loss that only the release reveals.
+ */
+export function createEarlyCompletingAttempt(call: HandlerCall, onHandlerStart: () => void): LockAttempt {
+  let hasReplied = false;
 
-  onStart({ handler, settings }: HandlerSource): void {
-    if (settings.awaitRelease) this.#holder = handler;
-  }
+  const body: HandlerCall['body'] = async (held) => {
+    const result = await call.body(held);
+    hasReplied = result === DONE;
+    return result;
+  };
 
-  onReleased(): void {
-    this.#holder = undefined;
-  }
+  const adapt = (settings: Settings): Settings => ({
+    ...settings,
+    // A method's Promise can resolve to an Observable, so this is known only at the release.
+    get awaitRelease() {
+      return settings.awaitRelease && !hasReplied;
+    },
+  });
 
-  watch(reply: Observable<unknown>): Observable<unknown> {
-    let holderAtLastValue: string | undefined;
-    return reply.pipe(
-      tap({
-        next: () => (holderAtLastValue = this.#holder),
-        complete: () => {
-          if (holderAtLastValue !== undefined && this.#holder === undefined) warnAbout(holderAtLastValue);
-        },
-      }),
-    );
-  }
-}
-
-function warnAbout(handler: string): void {
-  warnOnce(
-    'module-kafka-reply',
-    `The Kafka reply of ${handler} completes only after its lock is released, which this version of NestJS mishandles: ` +
-      '`lastValueFrom(client.send())` can return null, and on NestJS 10 it can hang. Set `awaitRelease: false` on the ' +
-      'lock decorator. A loss of the lock that only the release reveals is then logged, not thrown. Or upgrade ' +
-      '@nestjs/microservices to 12.3.3 or newer, in the clients too.',
-    handler,
-  );
+  const attempt = createAttempt({ ...call, body }, onHandlerStart);
+  return { ...attempt, run: (settings, ...listeners) => attempt.run(adapt(settings), ...listeners) };
 }

@@ -2,7 +2,6 @@
 import { jest } from '@jest/globals';
 import { ClientKafka } from '@nestjs/microservices';
 import { logLevel, Partitioners } from 'kafkajs';
-import { IS_BEFORE_NESTJS_12 } from '../../support/nestjs-version.js';
 import { allProcessed, type ConsumerConfig, OBSERVABLE_FORMS, type Order, orders, TEST_TIMEOUT_MS } from './fleet.js';
 import { useKafka } from './kafka.fixture.js';
 import { DECLINED, Requests } from './requests.js';
@@ -37,8 +36,7 @@ describe.each(OBSERVABLE_FORMS)('Kafka and the Observable of a handler: %s', (ob
 
     beforeEach(async () => {
       client = isRequest ? await connectClient() : undefined;
-      // Before NestJS 12, a completion that follows the release can arrive as an extra `null`.
-      requests = client && new Requests(client, current.name, { firstValueOnly: IS_BEFORE_NESTJS_12 });
+      requests = client && new Requests(client, current.name);
     });
     afterEach(() => client?.close());
 
@@ -60,9 +58,7 @@ describe.each(OBSERVABLE_FORMS)('Kafka and the Observable of a handler: %s', (ob
       });
       await requests?.expectReplies(Object.fromEntries(messages.map(({ id }) => [id, String(id)])));
       expect(await finish(20)).toEqual(allProcessed(20));
-      // Each of the two consumers has one partition, and warns once about that `null`.
-      const warnings = isRequest && IS_BEFORE_NESTJS_12 ? Array(2).fill({ id: 'module-kafka-reply' }) : [];
-      expect(fleet.get('warning')).toEqual(warnings);
+      expect(fleet.get('warning')).toEqual([]);
     });
 
     it('neither commits nor replies during the Observable, so a crash loses nothing', async () => {

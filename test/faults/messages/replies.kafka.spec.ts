@@ -14,7 +14,7 @@ import {
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { type LockBackend, Locked, LockModule, LockService, UseLock } from 'nestjs-locked';
 import { redis } from 'nestjs-locked/redis';
-import { finalize, first, identity, lastValueFrom, NEVER, Observable, of, startWith, tap, toArray } from 'rxjs';
+import { finalize, first, identity, lastValueFrom, map, NEVER, Observable, of, startWith, tap, toArray } from 'rxjs';
 import type { Broker } from '../../support/brokers/broker.js';
 import { startKafka } from '../../support/brokers/kafka.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
@@ -28,7 +28,6 @@ jest.setTimeout(TEST_TIMEOUT_MS);
 const warnings = captureWarnings();
 
 const KEY = 'order';
-const ADVICE = { awaitRelease: false };
 const takeFirst: NestInterceptor = { intercept: (_context, next) => next.handle().pipe(first()) };
 
 @Controller()
@@ -54,30 +53,6 @@ class Orders {
   @MessagePattern<string>('undeclared')
   @Locked(KEY)
   undeclared() {
-    return Promise.resolve('paid');
-  }
-
-  @MessagePattern<string>('useLockAdvised')
-  @UseLock(() => KEY, ADVICE)
-  useLockAdvised(): Promise<string> {
-    return Promise.resolve('paid');
-  }
-
-  @MessagePattern<string>('observableAdvised')
-  @Locked(KEY, ADVICE)
-  observableAdvised(): Observable<string> {
-    return of('paid');
-  }
-
-  @MessagePattern<string>('resolvesToObservableAdvised')
-  @Locked(KEY, ADVICE)
-  resolvesToObservableAdvised(): Promise<Observable<string>> {
-    return Promise.resolve(of('paid'));
-  }
-
-  @MessagePattern<string>('undeclaredAdvised')
-  @Locked(KEY, ADVICE)
-  undeclaredAdvised() {
     return Promise.resolve('paid');
   }
 
@@ -189,7 +164,11 @@ beforeEach(() => {
   beforeRelease = () => Promise.resolve();
   hasSentRelease = false;
 });
-afterEach(() => app.get(LockService).using(KEY, () => undefined));
+afterEach(async () => {
+  beforeRelease = () => Promise.resolve();
+  await app.get(LockService).using(KEY, () => undefined);
+  jest.spyOn(ServerKafka.prototype, 'sendMessage').mockRestore();
+});
 afterAll(async () => {
   await client.close();
   await app.close();
@@ -198,54 +177,51 @@ afterAll(async () => {
 
 const request = (topic: string): Promise<unknown[]> => lastValueFrom(client.send(topic, {}).pipe(toArray()));
 
-/** Delays the release until the broker has confirmed the value. NestJS 10 would lose an earlier completion. */
-async function requestWithSlowRelease(topic: string): Promise<unknown[]> {
-  const send = jest.spyOn(ServerKafka.prototype, 'sendMessage');
-  beforeRelease = async () => {
-    await pollUntil('the value is sent', () => Promise.resolve(send.mock.results.length > 0));
-    await send.mock.results[0]?.value;
-    await setImmediate();
-  };
-  try {
-    return await request(topic);
-  } finally {
-    beforeRelease = () => Promise.resolve();
-    send.mockRestore();
-  }
-}
-
 describe.each(AFFECTED)('the handler %s, whose value precedes the release', (topic) => {
-  it('causes one warning on the versions of NestJS that add a null to its reply', async () => {
-    const reply = IS_BEFORE_NESTJS_12 ? ['paid', null] : ['paid'];
-    expect(await requestWithSlowRelease(topic)).toEqual(reply);
-    expect(await requestWithSlowRelease(topic)).toEqual(reply);
-    const warning = new RegExp(`Kafka reply of Orders.${topic} .* \`awaitRelease: false\`.* logged, not thrown`);
-    expect(warnings).toEqual(IS_BEFORE_NESTJS_12 ? [expect.stringMatching(warning)] : []);
+  it('replies with only its value, also if the release is slow', async () => {
+    expect(await request(topic)).toEqual(['paid']);
+
+    const send = jest.spyOn(ServerKafka.prototype, 'sendMessage');
+    // The release waits until the broker has confirmed the value.
+    beforeRelease = async () => {
+      await pollUntil('the value is sent', () => Promise.resolve(send.mock.results.length > 0));
+      await send.mock.results[0]?.value;
+      await setImmediate();
+    };
+
+    expect([await request(topic), warnings]).toEqual([['paid'], []]);
   });
 
-  it("replies with only its value if it follows the warning's advice, whenever the release ends", async () => {
-    expect(await request(`${topic}Advised`)).toEqual(['paid']);
+  it('waits for the release only on the versions of NestJS that handle a late completion', async () => {
+    const completed = new Gate();
+    let hadSentRelease: boolean | undefined;
+    beforeRelease = () => (IS_BEFORE_NESTJS_12 ? completed.opened : setImmediate());
+    intercept = finalize(() => {
+      hadSentRelease = hasSentRelease;
+      completed.open();
+    });
 
-    const replied = new Gate();
-    beforeRelease = () => replied.opened;
-    const reply = await request(`${topic}Advised`);
-    replied.open();
-    expect(reply).toEqual(['paid']);
-    expect(warnings).toEqual([]);
+    expect([await request(topic), hadSentRelease]).toEqual([['paid'], !IS_BEFORE_NESTJS_12]);
   });
 });
 
-it.each(UNAFFECTED)('does not warn about %s, whose reply completes with its value', async (topic) => {
-  expect(await request(topic)).toEqual(['paid']);
-  expect(warnings).toEqual([]);
+it.each(UNAFFECTED)('replies with only the value of %s, whose reply completes with that value', async (topic) => {
+  expect([await request(topic), warnings]).toEqual([['paid'], []]);
 });
 
-it.each(['event', 'emitted'])('does not warn about the event of the handler %s', async (topic) => {
+it('sends the value of a Promise only after the release, on every version', async () => {
+  beforeRelease = () => setImmediate();
+  intercept = map(() => ({ hasSentRelease }));
+  expect(await request('plainValue')).toEqual([{ hasSentRelease: true }]);
+});
+
+it.each(['event', 'emitted'])('waits for the release after the event of the handler %s', async (topic) => {
   const handled = new Gate();
+  beforeRelease = () => setImmediate();
   intercept = (result) => result.pipe(finalize(() => handled.open()));
   await lastValueFrom(client.emit(topic, {}));
   await handled.opened;
-  expect(warnings).toEqual([]);
+  expect([hasSentRelease, warnings]).toEqual([true, []]);
 });
 
 describe('a global interceptor', () => {

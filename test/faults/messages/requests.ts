@@ -1,5 +1,4 @@
 import type { ClientProxy } from '@nestjs/microservices';
-import { first, identity } from 'rxjs';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import type { Order } from './fleet.js';
 
@@ -14,14 +13,13 @@ export class Requests {
   constructor(
     private readonly client: Pick<ClientProxy, 'send'>,
     private readonly pattern: string,
-    private readonly options: { readonly firstValueOnly?: boolean } = {},
   ) {}
 
   /** @param toPacket wraps a message, for example to choose its partition */
   send(messages: readonly Order[], toPacket = (message: Order): object => message): void {
     for (const message of messages) {
       const reply = this.client.send<unknown>(this.pattern, toPacket(message));
-      reply.pipe(this.options.firstValueOnly ? first() : identity).subscribe({
+      reply.subscribe({
         next: (value) => (this.#replies[message.id] = value),
         error: (error: unknown) => (this.#replies[message.id] = { error }),
       });
