@@ -2,6 +2,7 @@ import type { CallHandler, ExecutionContext, NestInterceptor } from '@nestjs/com
 import { catchError, type Observable, throwError } from 'rxjs';
 import { LockError } from '../../core/contract/errors.js';
 import { getRawResponse } from './raw-response.js';
+import { runAsEventHandler } from '../../core/diagnostics/lock-order.js';
 import { getDelivery } from '../messages/delivery.js';
 import { markAsEventError } from '../messages/replies.js';
 import { logLockError, markAsLogged } from './lock-error.log.js';
@@ -22,8 +23,10 @@ export class LockErrorInterceptor implements NestInterceptor {
 
   intercept(context: ExecutionContext, next: CallHandler): Observable<unknown> {
     const mapError = (error: unknown) => (error instanceof LockError ? this.#handleError(error, context) : error);
-    const result = next.handle().pipe(catchError((error: unknown) => throwError(() => mapError(error))));
-    return getDelivery(context)?.track(result) ?? result;
+    const delivery = getDelivery(context);
+    const handling = delivery?.isEvent ? runAsEventHandler(() => next.handle()) : next.handle();
+    const result = handling.pipe(catchError((error: unknown) => throwError(() => mapError(error))));
+    return delivery?.track(result) ?? result;
   }
 
   #handleError(error: LockError, context: ExecutionContext): LockError {

@@ -2,70 +2,101 @@ import type { Settings } from '../../core/contract/options.js';
 import { systemClock } from '../../core/time/clock.js';
 import { Fifo, type FifoEntry } from '../../core/util/fifo.js';
 
-/** The abort reason of {@link Entry.recall}. */
-export const RECALL = new Error('An earlier event has failed to get the lock.');
-
 /** An event in the backlog. */
 export class Entry implements FifoEntry<Entry> {
   previous: Entry | undefined;
   next: Entry | undefined;
-  isQueued = true;
-  /** Called when the entry becomes the first of its queue. */
-  wake: (() => void) | undefined;
-  cancellation = new AbortController();
-  /** Aborts with `cancellation` or with the caller's signal. */
-  signal: AbortSignal;
+  /** Ends the event's wait, wherever it waits. */
+  readonly cancellation = new AbortController();
   readonly since = systemClock.mono();
-  #isInLocker = false;
+  #endWait: (() => void) | undefined;
 
+  /** @param isUnacked whether the broker still has the event */
   constructor(
     readonly settings: Settings,
     readonly isUnacked: boolean,
-  ) {
-    this.signal = this.#createSignal();
+  ) {}
+
+  get signal(): AbortSignal {
+    return this.cancellation.signal;
   }
 
-  /** Whether the entry waits in the Locker without regard to its place in the queue. */
-  get isInLocker(): boolean {
-    return this.#isInLocker;
+  /** Whether the event is in {@link waitForTurn}, where the Locker does not see it. */
+  get isWaitingForTurn(): boolean {
+    return this.#endWait !== undefined;
   }
 
-  /** Begins the wait in the Locker. */
-  enterLocker(): void {
-    this.#isInLocker = true;
+  /** Resolves when the entry becomes the first of its queue, is cancelled, or reaches the monotonic time `deadline`. */
+  waitForTurn(deadline: number): Promise<void> {
+    return new Promise((resolve) => {
+      const endWait = (): void => {
+        timer?.cancel();
+        this.signal.removeEventListener('abort', endWait);
+        this.#endWait = undefined;
+        resolve();
+      };
+
+      const remainingMs = Math.max(0, Math.ceil(deadline - systemClock.mono()));
+      const timer = deadline === Infinity ? undefined : systemClock.setTimer(endWait, remainingMs, true);
+      this.#endWait = endWait;
+      if (this.signal.aborted) endWait();
+      else this.signal.addEventListener('abort', endWait);
+    });
   }
 
-  /** Ends the wait in the Locker. */
-  recall(): void {
-    const { cancellation } = this;
-    this.#isInLocker = false;
-    if (cancellation.signal.aborted) return;
-    this.cancellation = new AbortController();
-    this.signal = this.#createSignal();
-    cancellation.abort(RECALL);
-  }
-
-  #createSignal(): AbortSignal {
-    const { signal } = this.cancellation;
-    return this.settings.signal ? AbortSignal.any([this.settings.signal, signal]) : signal;
+  onTurn(): void {
+    this.#endWait?.();
   }
 }
 
 /** The events that wait for one key, or list of keys. */
 export class EventQueue extends Fifo<Entry> {
-  /** Why the latest attempt failed, if the reason was not a busy lock. */
-  failure: unknown;
+  #takesTurns: boolean;
+  #failure: unknown;
   /** When the wait of an event last ended with the lock busy. The Locker forgets this once that event has left. */
-  busyAt = -Infinity;
-  isRecalled = false;
+  #busyAt = -Infinity;
 
-  wasBusyFor({ since }: Entry): boolean {
-    return this.busyAt >= since;
+  /** @param takesTurns whether only the first event may request the lock from the start, and not only after a failure */
+  constructor(takesTurns: boolean) {
+    super();
+    this.#takesTurns = takesTurns;
   }
 
-  recall(): void {
-    if (this.isRecalled) return;
-    this.isRecalled = true;
-    for (const entry of this) entry.recall();
+  /** Why the latest attempt failed, if the reason was not a busy lock. */
+  get failure(): unknown {
+    return this.#failure;
+  }
+
+  has(entry: Entry): boolean {
+    return entry === this.head || entry.previous !== undefined;
+  }
+
+  /** Whether the event may request the lock, and start its handler. */
+  isTurnOf(entry: Entry): boolean {
+    return !this.#takesTurns || entry === this.head;
+  }
+
+  /** Call this before an event retries, so that the events behind it cannot overtake it. */
+  takeTurns(): void {
+    this.#takesTurns = true;
+  }
+
+  override remove(entry: Entry): void {
+    const wasFirst = entry.previous === undefined;
+    super.remove(entry);
+    if (wasFirst) this.head?.onTurn();
+  }
+
+  /** @param failure `undefined` if the attempt has got the lock, or has found it busy */
+  recordAttempt(failure: unknown): void {
+    this.#failure = failure;
+  }
+
+  recordBusy(at: number): void {
+    this.#busyAt = at;
+  }
+
+  wasBusyFor({ since }: Entry): boolean {
+    return this.#busyAt >= since;
   }
 }

@@ -1,5 +1,5 @@
 // Child process of event-limit.slow.spec.ts: publishes a burst of events under a lock, and prints what became of them.
-// Usage: node --expose-gc event-limit.child.mjs <emitter | cqrs> <events> <keys>
+// Usage: node --expose-gc event-limit.child.mjs <emitter | emitAsync | cqrs> <events> <keys>
 import 'reflect-metadata';
 import { setImmediate } from 'node:timers/promises';
 import { Module } from '@nestjs/common';
@@ -50,6 +50,7 @@ const [emitter, bus] = [app.get(EventEmitter2), app.get(EventBus)];
 const heapMb = await app.get(LockService).using('import', async () => {
   for (let id = 0; id < events; id++) {
     if (kind === 'cqrs') bus.publish(new Sold(id));
+    else if (kind === 'emitAsync') void emitter.emitAsync('sold', new Sold(id));
     else emitter.emit('sold', new Sold(id));
   }
 

@@ -1,0 +1,58 @@
+/*
+ * Most database clients keep no transaction in the async context, so an application passes the transaction's object to the
+ * code that needs it. This file recognizes such objects by their shape, without importing a client.
+ */
+
+import { ignoreErrors } from '../../core/util/ignore-errors.js';
+import { hasMethods } from '../transaction/client/transaction-client.js';
+import { getTransaction } from './prisma/prisma.internals.js';
+
+/** Reaches the manager in `[{ context: { manager } }]`. */
+const MAX_DEPTH = 2;
+
+/** The members through which the clients report an open transaction. */
+interface Candidate {
+  readonly isTransactionActive?: unknown;
+  readonly queryRunner?: Candidate;
+  readonly isTransaction?: unknown;
+  readonly finished?: unknown;
+  isCompleted?(): unknown;
+  isInTransaction?(): unknown;
+  inTransaction?(): unknown;
+  getTransactionStatus?(): unknown;
+}
+
+/** An object that cannot report its state counts as open. */
+const IS_TRANSACTION: Readonly<Record<string, (value: Candidate) => boolean>> = {
+  TypeORM: (value) => (value.queryRunner ?? value).isTransactionActive === true,
+  Prisma: (value) => getTransaction(value) !== undefined,
+  'Prisma 8': (value) => 'invalidated' in value && hasMethods(value, 'execute') && !value.invalidated,
+  'Knex and Kysely': (value) => value.isTransaction === true && value.isCompleted?.() !== true,
+  MikroORM: (value) => hasMethods(value, 'transactional') && value.isInTransaction?.() === true,
+  MongoDB: (value) => hasMethods(value, 'endSession') && value.inTransaction?.() === true,
+  Sequelize: (value) => hasMethods(value, 'rollback', 'afterCommit') && value.finished === undefined,
+  Drizzle: (value) => hasMethods(value, 'rollback', 'select', 'insert'),
+  'postgres.js': (value) => hasMethods(value, 'savepoint', 'unsafe'),
+  pg: (value) => hasMethods(value, 'query', 'escapeLiteral') && value.getTransactionStatus?.() !== 'I',
+  'mysql2 and mariadb': (value) => hasMethods(value, 'beginTransaction', 'query', 'release'),
+};
+
+/** Whether one of the values, or a field in them, is the object of an open transaction. */
+export function carriesTransaction(values: readonly unknown[], depth = MAX_DEPTH): boolean {
+  return values.some((value) => {
+    // The transaction of Knex is a function.
+    if (Object(value) !== value || ArrayBuffer.isView(value)) return false;
+    if (isTransaction(value as object)) return true;
+    return depth > 0 && carriesTransaction(ignoreErrors(() => listFields(value as object)) ?? [], depth - 1);
+  });
+}
+
+/** Some objects, such as the proxies of nestjs-cls, throw when they are probed. */
+function isTransaction(value: Candidate): boolean {
+  return Object.values(IS_TRANSACTION).some((test) => ignoreErrors(() => test(value)));
+}
+
+/** Calls no getter, which could load a lazy relation. */
+function listFields(value: object): unknown[] {
+  return Object.values(Object.getOwnPropertyDescriptors(value)).map((field): unknown => field.value);
+}
