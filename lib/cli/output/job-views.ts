@@ -12,11 +12,11 @@ const OUTCOMES = { done: styled('green', 'done'), failed: styled('red', 'failed'
 const COLUMNS: Readonly<Record<string, (job: JobInfo) => Text>> = {
   Key: ({ key }) => formatKey(key),
   Method: ({ method = '-' }) => method,
-  'Last run': ({ lastRun }) => formatTime(lastRun?.startedAt),
+  'Last run': (job) => formatPastTime(job, job.lastRun?.startedAt),
   Outcome: ({ lastRun }) => (lastRun ? OUTCOMES[lastRun.outcome] : '-'),
   Took: ({ lastRun }) => (lastRun ? formatDuration(lastRun.endedAt.getTime() - lastRun.startedAt.getTime()) : '-'),
   'Ran on': ({ lastRun }) => describeProcess(lastRun),
-  'Last success': ({ lastSuccess }) => formatTime(lastSuccess),
+  'Last success': (job) => formatPastTime(job, job.lastSuccess),
   'Last error': describeLastError,
   'Running on': ({ running }) => describeProcess(running),
   'Next due': ({ nextDue }) => formatTime(nextDue),
@@ -50,6 +50,10 @@ function getNotes({ running, paused, overdueMs, failingMs, error }: JobInfo): Te
   if (overdueMs > 0) notes.push(`overdue by ${formatDuration(overdueMs)}`);
   if (failingMs > 0) notes.push(`failing for ${formatDuration(failingMs)}`);
   return styled('yellow', notes.join(', '));
+}
+
+function formatPastTime({ historyLostAt }: JobInfo, time: Date | undefined): string {
+  return historyLostAt && !time ? 'unknown' : formatTime(time);
 }
 
 function formatTime(time: Date | undefined): string {

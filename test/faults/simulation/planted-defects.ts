@@ -20,7 +20,7 @@ function alterMerges(alter: (merged: JobRecord | undefined) => JobRecord | undef
 
 interface PlantedDefect {
   readonly defect: string;
-  readonly violation: string;
+  readonly violation: string | RegExp;
   readonly plant: () => unknown;
 }
 
@@ -99,7 +99,8 @@ export const PLANTED_JOB_DEFECTS: readonly PlantedDefect[] = [
   },
   {
     defect: 'the end of a late run is not recorded',
-    violation: 'did not count as done',
+    // The seed decides which of the two effects comes first.
+    violation: /did not count as done|late runs made a tick be given up/,
     plant: () => alterMerges(() => undefined),
   },
   {

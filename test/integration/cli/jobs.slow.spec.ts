@@ -1,5 +1,6 @@
 import { hostname } from 'node:os';
 import { jest } from '@jest/globals';
+import { JOB_REVISION_KEY } from '../../../lib/core/operations/record-keys.js';
 import { every } from '../../../lib/core/recipes/once/schedule.js';
 import { CliProcess, installPython, runCli } from '../../support/cli/cli-process.js';
 import { Lockers } from '../../support/cli/lockers.js';
@@ -91,6 +92,17 @@ describe('jobs', () => {
 
     await job.runNow(() => undefined);
     expect(await check('1ms')).toMatchObject({ code: 0, stderr: '' });
+  });
+
+  it('shows a lost history as unknown', async () => {
+    const { locker, cli } = await startJob('lost');
+    expect((await cli('jobs')).stdout).not.toContain('unknown');
+
+    const { marks } = locker.backend;
+    for (const key of ['lost:report', JOB_REVISION_KEY])
+      await marks!.replace(key, (await marks!.read(key)).text, 'gone', 1);
+    await pollUntil('the loss is noticed', async () => (await locker.jobStatus('report')).historyLostAt !== undefined);
+    expect((await cli('jobs')).stdout).toContain('unknown');
   });
 
   it("fits a terminal with 80 columns, and shows a user's text as text", async () => {
