@@ -4,6 +4,7 @@ import * as ioredis from 'ioredis';
 import mysql2 from 'mysql2';
 import { createClient } from 'redis';
 import { redis, redisQuorum } from '../../../lib/backends/redis/index.js';
+import { watchIoredisLogin } from '../../../lib/backends/redis/client/client.login.js';
 import { duplicateClient } from '../../../lib/backends/redis/client/ioredis.duplicate.js';
 import { openRedis } from '../../../lib/backends/redis/redis.options.js';
 import { mysql } from '../../../lib/backends/sql/mysql/index.js';
@@ -160,7 +161,7 @@ describe("the duplicate of the user's ioredis client", () => {
       customize?.(copy.options);
       return copy;
     };
-    return [client.options, (duplicateClient(client, 2_000) as ioredis.Redis).options];
+    return [client.options, (duplicateClient(client, watchIoredisLogin(client), 2_000) as ioredis.Redis).options];
   }
 
   const NEXT = { username: 'app2', password: 'new' };

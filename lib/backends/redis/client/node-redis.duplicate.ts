@@ -90,10 +90,13 @@ export interface NodeRedisConnection {
   close(): void;
 }
 
-export function duplicateNodeRedis(original: NodeRedis): NodeRedisConnection {
+/** @param login replaces the login of the original's options */
+export function duplicateNodeRedis(original: NodeRedis, login: object | undefined): NodeRedisConnection {
   const closing = new AbortController();
   const client = original.duplicate({
     ...DUPLICATE_SETTINGS,
+    // node-redis 5 has put the original's password into a provider.
+    ...(login && { ...login, credentialsProvider: undefined }),
     socket: {
       ...getNodeRedisOptions(original).socket,
       // The driver cannot close a socket that is still being opened. That socket would keep the process alive.
