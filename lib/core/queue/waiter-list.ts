@@ -183,10 +183,16 @@ export class WaiterList<Granted> {
   /**
    * Handles an unsuccessful attempt that began at `triedAt`. Waiters whose deadline had passed by then have had their
    * last attempt, and are rejected.
+   *
+   * @param isExempt selects waiters that get another attempt in spite of their deadline
    */
-  rejectExpired(triedAt: number, reply: Busy | LockBackendError): void {
+  rejectExpired(
+    triedAt: number,
+    reply: Busy | LockBackendError,
+    isExempt?: (waiter: Waiter<Granted>) => boolean,
+  ): void {
     for (const waiter of [...this.#waiters]) {
-      if (waiter.deadline > triedAt) continue;
+      if (waiter.deadline > triedAt || isExempt?.(waiter)) continue;
       this.#reject(waiter, isBusy(reply) ? this.errors.createBusyError(waiter.call, waiter.since, reply) : reply);
     }
   }

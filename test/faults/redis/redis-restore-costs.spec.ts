@@ -6,7 +6,15 @@ import { RedisCluster } from '../../support/servers/redis-cluster.js';
 import { RedisSentinel } from '../../support/servers/redis-sentinel.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { untilPinged } from './until-pinged.js';
-import { expectRestored, expectShortPause, LONG_LEASE, REPLICATED, STOCK, withSetup } from './restore-setup.js';
+import {
+  expectRestored,
+  expectShortPause,
+  LONG_LEASE,
+  readLock,
+  REPLICATED,
+  STOCK,
+  withSetup,
+} from './restore-setup.js';
 
 jest.setTimeout(90_000);
 
@@ -51,9 +59,29 @@ it.concurrent(
     await expectRestored(server, lease);
     expect(await isLoaded()).toBe(false);
 
-    // Until then, each renewal takes two requests, and sends the whole script.
+    // Until then, the renewals use a copy of the script.
     await pollUntil('the script is loaded', isLoaded);
     expect(lease.state).toBe('held');
+  }),
+);
+
+it.concurrent(
+  'a call with `wait: 0` gets a free key after a graceful failover behind one address',
+  withSetup(async (setup) => {
+    const master = await setup.server(REPLICATED);
+    const [network, replica] = [await setup.proxy(master), await setup.replica(master)];
+    const [locker, holder] = [await setup.locker(network), await setup.locker(master)];
+    await holder.acquire('held', LONG_LEASE);
+    await pollUntil('the replica has the lock', async () => (await readLock(replica, 'held')) !== null);
+
+    await replica.administer((admin) => admin.replicaof('NO', 'ONE'));
+    network.retarget(replica.url);
+    // The connection stays open, so only the next request finds out.
+    await master.administer((admin) => admin.replicaof(replica.host, replica.port));
+
+    const calls = [locker.tryAcquire('a'), locker.using('b', { wait: 0 }, () => 'done'), locker.tryAcquire('held')];
+    expect(await Promise.all(calls)).toEqual([expect.objectContaining({ state: 'held' }), 'done', undefined]);
+    expect(setup.warnings).toContainEqual(expect.stringContaining('has restarted or failed over'));
   }),
 );
 

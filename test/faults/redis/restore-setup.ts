@@ -77,9 +77,31 @@ export async function expectPause(locker: Locker, key = 'free'): Promise<unknown
   }
 }
 
-/** The first refusal comes right after the process has found the new server, so it names nearly the whole pause. */
+/**
+ * Returns what is left of the pause when the process has just found the new server, which is nearly all of it. It asks the
+ * backend, because a Locker waits out a short pause.
+ */
+export async function measurePause({ backend }: Locker, key = 'free'): Promise<number> {
+  const { signal } = new AbortController();
+  const request = {
+    key,
+    owner: 'probe',
+    leaseMs: 10_000,
+    turns: 1,
+    mode: 'exclusive' as const,
+    mayWait: false,
+    signal,
+  };
+
+  for (;;) {
+    const error = await backend.acquire(request).catch((reason: unknown) => reason);
+    expect(error).toMatchObject({ code: 'LOCK_BACKEND' });
+    const [, remainingMs] = /another (\d+) ms/.exec(String(error)) ?? [];
+    if (remainingMs !== undefined) return Number(remainingMs);
+  }
+}
+
 export async function expectShortPause(locker: Locker, key = 'free'): Promise<void> {
-  const [, remainingMs] = /another (\d+) ms/.exec(String(await expectPause(locker, key))) ?? [];
-  expect(Number(remainingMs)).toBeLessThanOrEqual(SHORT_PAUSE_MS);
+  expect(await measurePause(locker, key)).toBeLessThanOrEqual(SHORT_PAUSE_MS);
   await locker.using(key, () => undefined);
 }

@@ -22,6 +22,7 @@ describe('the shares of operationTimeout', () => {
     ["MongoDB's driver keeps a connection for as long as a request may wait", CORE, SHARES.mongodbDriver],
     ["MongoDB's startup checks outlast one connection attempt", SHARES.mongodbDriver, SHARES.mongodbPrepare],
     ['an attempt that used up the timeout is not repeated after a late grant', SHARES.lateGrantRetry, CORE],
+    ['a call with `wait: 0` has time for its request after a pause', SHARES.backendPause, CORE],
     ["Cassandra's driver waits for longer than the server's default timeout", CORE, SHARES.cassandraDriver],
     ['a graceful step of closing ends before the core gives up', SHARES.close, CORE],
   ])('%s', (_rule, earlier, later) => {

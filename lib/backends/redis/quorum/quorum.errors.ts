@@ -4,6 +4,9 @@ import { isLockError, LockBackendError } from '../../../core/contract/errors.js'
 
 const { isNativeError } = types;
 
+/** How soon a server that has failed for another reason than a pause may be back, and complete a majority. */
+const RECOVERY_MS = 400;
+
 /** The failure of one server of a quorum. The message identifies the server. */
 export class NodeFailure extends Error {
   override readonly name = 'NodeFailure';
@@ -44,5 +47,7 @@ export function createNoQuorumError(
     failure instanceof NodeFailure ? (getPauseMs(failure.cause) ?? []) : [],
   );
   const isPause = pauses.length > 0 && failures.length - pauses.length <= total - needed;
-  return isPause ? markAsPause(error, Math.min(...pauses)) : error;
+  if (!isPause) return error;
+
+  return markAsPause(error, Math.min(...pauses, failures.length > pauses.length ? RECOVERY_MS : Infinity));
 }

@@ -8,6 +8,7 @@ import { now, periodSince } from '../../../support/timing/period.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
 import { assertInTime, retryOnStall } from '../../../support/timing/retry-on-stall.js';
 import { firstInQuickRun, IS_FULL_RUN } from '../../../support/rounds.js';
+import { measurePause, SHORT_PAUSE_MS } from '../restore-setup.js';
 import { DRIVERS, SentinelFixture } from './sentinel.fixture.js';
 import { expectSafeFailover } from './traffic.js';
 
@@ -157,7 +158,7 @@ describe('a failover', () => {
       await fixture.switchOver(leader, leader);
       const promotedAt = now();
       // The pause begins when the process reaches the new master.
-      await expect(locker.tryAcquire('after')).rejects.toThrow('Redis has restarted or failed over');
+      expect(await measurePause(locker, 'after')).toBeLessThanOrEqual(SHORT_PAUSE_MS);
       // The driver waits for up to 400 ms between its attempts. The leader announces the switch after 1 s or more.
       assertInTime('The recovery', periodSince(promotedAt), 700);
       await locker.using('after', () => undefined);
