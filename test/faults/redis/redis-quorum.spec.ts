@@ -9,7 +9,6 @@ import { pollUntil } from '../../support/timing/poll-until.js';
 import { QuorumFixture } from '../../support/fixtures/quorum.fixture.js';
 import { ADMIN, LOCKER, type RedisServer } from '../../support/servers/redis-server.js';
 
-const FREE_FLOOR = 'nestjs-locked:floor{lock:free}';
 const OUTAGES: readonly [string, (server: RedisServer) => Promise<void>][] = [
   ['is down', (server) => server.kill()],
   [
@@ -101,8 +100,8 @@ describe('a quorum of three Redis servers', () => {
   });
 
   it('keeps a hold when one server restarts empty, and restores the hold on that server', async () => {
-    const [holder, contender] = [fixture.client(), fixture.client()];
-    await Promise.all([holder.ping(), contender.ping()]);
+    const holder = fixture.client();
+    await holder.ping();
     const hold = await fixture.acquireOrFail(holder);
     // A majority is enough for the grant, so a server that was still connecting gets the hold with a renewal.
     const readValues = () => Promise.all(([1, 2, 3] as const).map((server) => fixture.getLockValue(server)));
@@ -112,6 +111,9 @@ describe('a quorum of three Redis servers', () => {
     });
     const values = await readValues();
     for (const lost of [1, 2, 3, 1] as const) {
+      // An earlier contender gives the restarted servers no vote during their pauses, so it would have no majority.
+      const contender = fixture.client();
+      await contender.ping();
       await fixture.server(lost).restart('lost');
       expect(await contender.acquire(createContenderRequest())).toMatchObject({ busy: true });
       await pollUntil('the hold is restored on the server', async () => {
@@ -119,18 +121,9 @@ describe('a quorum of three Redis servers', () => {
         expect(isBusy(await contender.acquire(createContenderRequest()))).toBe(true);
         return (await fixture.getLockValue(lost)) === values[0];
       });
-      await untilContenderUses(lost);
     }
     expect(await hold.release({ used: 1 })).toBe(true);
-    await fixture.acquireOrFail(contender);
-
-    /** A server gets no vote during its pause, so the next restart would leave the contender without a majority. */
-    function untilContenderUses(server: 1 | 2 | 3): Promise<void> {
-      return pollUntil('the pause has ended', async () => {
-        await (await fixture.acquireOrFail(contender, { key: 'free' })).release({ used: 1 });
-        return await fixture.server(server).administer(async (admin) => (await admin.exists(FREE_FLOOR)) === 1);
-      });
-    }
+    await fixture.acquireOrFail(fixture.client());
 
     function createContenderRequest() {
       const { signal } = new AbortController();

@@ -11,6 +11,7 @@ import {
   expectPause,
   expectRestored,
   LONG_LEASE,
+  measurePause,
   readLock,
   REPLICATED,
   SHORT_PAUSE_MS,
@@ -132,6 +133,37 @@ describe('a restart without the data', () => {
       await expectRestored(successor, lease);
     }),
   );
+
+  for (const [name, appendonly] of [
+    ['has lost its append-only file', 'yes'],
+    ['gets an append-only file only after its start', 'no'],
+  ] as const) {
+    it.concurrent(
+      `keeps a holder and has the long pause if the server ${name}`,
+      withSetup(async (setup) => {
+        const server = await setup.server({ appendonly });
+        const network = await setup.proxy(server);
+        const locker = await setup.locker(network);
+        const lease = await locker.acquire('key', LONG_LEASE);
+        await untilPinged(server);
+
+        network.refuse();
+        await server.restart('lost');
+        // Neither the data of another client nor a file of this run is evidence.
+        await server.administer((admin) => admin.set('cache', 'value'));
+        await server.administer((admin) => admin.config('SET', 'appendonly', 'yes'));
+        const isRewritten = async () =>
+          /aof_rewrite_in_progress:0/.test(await server.administer((admin) => admin.info()));
+        await pollUntil('the file is written', isRewritten);
+        // The last contact is then too old for a restore after the short pause.
+        await sleep(SHORT_PAUSE_MS);
+        await network.heal();
+
+        expect(await measurePause(locker)).toBeGreaterThan(SHORT_PAUSE_MS);
+        await expectRestored(server, lease);
+      }),
+    );
+  }
 
   it.concurrent(
     'is noticed without the ready check',

@@ -1,5 +1,6 @@
 // Runs on the oldest and the newest Redis that conda-forge has. The ACLs of SECURITY.md are applied word for word.
 import { redis } from '../../../../lib/backends/redis/index.js';
+import { ServerInfo } from '../../../../lib/backends/redis/protocol/server-info.js';
 import { Locker } from '../../../../lib/core/index.js';
 import { withRedis } from '../../../support/clients/with-redis.js';
 import { readCodeBlocks } from '../../../support/manual.js';
@@ -85,3 +86,22 @@ describe('Redis 6.2 with too few replicas, which still lets scripts write', () =
     expect(await server.administer((admin) => admin.keys('*probe*'))).toEqual([]);
   });
 });
+
+it.each(['redis-6.2', 'redis-8'] as const)(
+  'only a server that has loaded its append-only file counts as having its data on %s',
+  async (name) => {
+    const server = await startRedis({ program: await downloadRedis(name) });
+
+    try {
+      for (const data of ['kept', 'lost'] as const) {
+        await server.administer((admin) => admin.set('key', 'value'));
+        await server.restart(data);
+        const info = new ServerInfo(await server.administer((admin) => admin.info()));
+        expect(info.inheritsWrites).toBe(data === 'kept');
+      }
+    } finally {
+      await server.stop();
+    }
+  },
+  600_000,
+);
