@@ -1,4 +1,3 @@
-import { setMaxListeners } from 'node:events';
 import { isLockError, type LockError } from '../contract/errors.js';
 import type { Clock } from '../time/clock.js';
 import { exponentialDelay, sleep } from '../time/retry.js';
@@ -10,16 +9,15 @@ const retryDelay = (retry: number): number => exponentialDelay(retry, 50, 5_000)
  * before the backend closes.
  */
 export class BackgroundWork {
-  readonly #closing = new AbortController();
+  /** Each function ends one delay. They do not listen to a signal, because adding a listener searches all the others. */
+  readonly #delays = new Set<() => void>();
   readonly #pending = new Set<Promise<unknown>>();
+  #isClosing = false;
 
-  constructor(private readonly clock: Clock) {
-    // Every pending retry listens to the signal.
-    setMaxListeners(0, this.#closing.signal);
-  }
+  constructor(private readonly clock: Clock) {}
 
   isClosing(): boolean {
-    return this.#closing.signal.aborted;
+    return this.#isClosing;
   }
 
   /** Makes {@link close} wait for `work`. */
@@ -67,12 +65,25 @@ export class BackgroundWork {
 
   /** Resolves after `ms`, or at shutdown. */
   delay(ms: number, keepAlive = false): Promise<void> {
-    return sleep(ms, { signal: this.#closing.signal, keepAlive, clock: this.clock });
+    if (this.#isClosing) return Promise.resolve();
+
+    return new Promise((resolve) => {
+      const end = (): void => {
+        timer.cancel();
+        this.#delays.delete(end);
+        resolve();
+      };
+
+      const timer = this.clock.setTimer(end, ms, keepAlive);
+      this.#delays.add(end);
+    });
   }
 
   /** Ends all delays, and waits up to `timeoutMs` for the tracked work. */
   async close(timeoutMs: number): Promise<void> {
-    this.#closing.abort();
+    this.#isClosing = true;
+    for (const end of this.#delays) end();
+
     const settled = new AbortController();
     void Promise.allSettled(this.#pending).then(() => settled.abort());
     await sleep(timeoutMs, { signal: settled.signal, keepAlive: true, clock: this.clock });

@@ -20,6 +20,7 @@
  * another restart loses it before the holder has reconnected. Other lock libraries leave no floor.
  */
 
+import { setImmediate } from 'node:timers/promises';
 import { runInRootContext } from '../../../core/async-context/root-context.js';
 import type { OnWarning } from '../../../core/backend/backend-warnings.js';
 import { markAsPause } from '../../../core/backend/grant-pause.js';
@@ -42,8 +43,12 @@ export const SHORT_PAUSE_MS = 1_000;
 
 /** How often the held locks are visited. A holder's own retries can be further apart than the pause. */
 const VISIT_INTERVAL_MS = 250;
+const LOCKS_PER_TURN = 250;
 /** Keeps the last contact younger than the short pause. A lock that is released sooner causes no ping. */
 const PING_AFTER_MS = 200;
+
+/** Why the leases are suspect. All locks share one error, because creating thousands would stall the process. */
+const REPLACED = new Error('Redis has restarted or failed over.');
 
 /** A held lock, as the recovery sees it. */
 export interface TrackedLock {
@@ -54,7 +59,7 @@ export interface TrackedLock {
   /** Looks for a lock that is rarely renewed, because a ping does not show that it was deleted. */
   checkIfDue(): void;
   /** Makes the holder renew the lock, unless the current server has confirmed it. */
-  renewIfUnconfirmed(): void;
+  renewIfUnconfirmed(cause: Error): void;
 }
 
 export interface RecoveryOptions {
@@ -78,6 +83,7 @@ export class RestartRecovery {
   #pausedUntil: number | undefined;
   #visitTimer: NodeJS.Timeout | undefined;
   #hasExplainedPause = false;
+  #isVisiting = false;
   #isPinging = false;
   #isClosed = false;
 
@@ -140,7 +146,7 @@ export class RestartRecovery {
   track(lock: TrackedLock): void {
     if (this.#isClosed) return;
     this.#locks.set(lock, lock);
-    this.#visitTimer ??= runInRootContext(() => setInterval(() => this.#visitLocks(), VISIT_INTERVAL_MS).unref());
+    this.#visitTimer ??= runInRootContext(() => setInterval(() => void this.#visitLocks(), VISIT_INTERVAL_MS).unref());
   }
 
   untrack(lock: TrackedLock): void {
@@ -188,31 +194,48 @@ export class RestartRecovery {
     this.#replacedAt = systemClock.mono();
     this.#period = this.#period.end(pauseMs, this.#replacedAt - replacement.next.grantingForMs);
     if (pauseMs > 0) this.#pausedUntil = Math.max(this.#pausedUntil ?? 0, this.#replacedAt + pauseMs);
-    this.#visitLocks();
+    void this.#visitLocks();
     this.#options.onReplaced?.();
   }
 
-  #visitLocks(): void {
-    const isRecovering = systemClock.mono() - this.#replacedAt < LONG_PAUSE_MS;
-    let needsPing = false;
+  /** In a cluster, each lock needs a command of its own, so thousands of them are not visited in one turn of the event loop. */
+  async #visitLocks(): Promise<void> {
+    if (this.#isVisiting) return;
+    this.#isVisiting = true;
+    const locks = this.#locks.values();
 
-    for (const lock of this.#locks.values()) {
-      if (!lock.isActive) {
-        this.untrack(lock);
-        continue;
+    try {
+      for (let start = 0; start < locks.length && !this.#isClosed; start += LOCKS_PER_TURN) {
+        this.#visit(locks.slice(start, start + LOCKS_PER_TURN));
+        if (start + LOCKS_PER_TURN < locks.length) await setImmediate();
       }
-
-      if (isRecovering) lock.renewIfUnconfirmed();
-      lock.checkIfDue();
-      needsPing ||= lock.needsPing(PING_AFTER_MS);
+    } finally {
+      this.#isVisiting = false;
     }
-
-    if (needsPing && !this.#isPinging) void this.#ping();
 
     if (this.#locks.size === 0) {
       clearInterval(this.#visitTimer);
       this.#visitTimer = undefined;
     }
+  }
+
+  #visit(locks: readonly TrackedLock[]): void {
+    const isRecovering = systemClock.mono() - this.#replacedAt < LONG_PAUSE_MS;
+    const isConnected = !this.servers.mayReachSuccessor;
+    let needsPing = false;
+
+    for (const lock of locks) {
+      if (!lock.isActive) {
+        this.untrack(lock);
+        continue;
+      }
+
+      if (isRecovering) lock.renewIfUnconfirmed(REPLACED);
+      if (isConnected) lock.checkIfDue();
+      needsPing ||= lock.needsPing(PING_AFTER_MS);
+    }
+
+    if (needsPing && !this.#isPinging) void this.#ping();
   }
 
   async #ping(): Promise<void> {

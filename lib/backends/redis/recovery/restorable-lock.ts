@@ -66,9 +66,9 @@ export class RestorableLock implements TrackedLock {
     this.#renewIfMissing().then(onSettled, onSettled);
   }
 
-  renewIfUnconfirmed(): void {
+  renewIfUnconfirmed(cause: Error): void {
     if (this.#period === this.recovery.period || this.#renewalsInFlight > 0) return;
-    this.#watcher?.suspected(new Error('Redis has restarted or failed over.'));
+    this.#watcher?.suspected(cause);
   }
 
   /** @returns the monotonic time just before the request was sent, or `false` if the lock is no longer held */
