@@ -9,7 +9,7 @@ import type { Stats } from './checker/stats.js';
 import type { Violation } from './checker/rule.js';
 import { ineffectivePauses } from './checker/coverage.rule.js';
 import { FinalChecks } from './final-checks.js';
-import type { Fault, FaultContext } from './faults/fault.js';
+import { type Fault, type FaultContext, withOverrides } from './faults/fault.js';
 import { IN_MEMORY } from '../../support/servers/in-memory.js';
 import { readHistory } from './history/read-history.js';
 import type { RunningBackend } from './backends/backend-kind.js';
@@ -86,7 +86,10 @@ export interface Run extends RunSettings, Stats {
   readonly staleRefused: number;
 }
 
-export function getRunSettings({ backend: { kind }, fault, seed, ms, processes, leaseMs }: RunOptions): RunSettings {
+export function getRunSettings(options: RunOptions): RunSettings {
+  const { seed, ms, processes, leaseMs } = options;
+  const { kind } = options.backend;
+  const fault = withOverrides(options.fault, kind);
   const size = FULL_RUN_SIZE(fault, kind);
   return {
     ...{ store: kind.name, fault: fault.id, seed, hasKnownLimit: fault.excuses?.(kind) !== undefined },
@@ -98,7 +101,8 @@ export function getRunSettings({ backend: { kind }, fault, seed, ms, processes, 
 
 /** Injects one fault repeatedly while several processes compete for two keys, and then checks the recorded history. */
 export async function runFault(options: RunOptions): Promise<Run> {
-  const { backend, fault } = options;
+  const { backend } = options;
+  const fault = withOverrides(options.fault, backend.kind);
   const settings = getRunSettings(options);
   const { seed, ms, processes, leaseMs } = settings;
   const folder = await mkdtemp(join(IN_MEMORY, 'nestjs-locked-harness-'));
@@ -134,7 +138,7 @@ export async function runFault(options: RunOptions): Promise<Run> {
     const queues = usesQueue ? watchQueues(backend, keys, pool) : undefined;
     try {
       await queues?.warmUp();
-      await injectRepeatedly(context, options, ms);
+      await injectRepeatedly(context, { ...options, fault }, ms);
     } finally {
       await queues?.stop();
     }

@@ -113,7 +113,16 @@ export class RecordingBackend implements LockBackend {
         () => undefined,
       );
     const admits = hold.admits && ((): Promise<boolean> => hold.admits!());
-    const granted = { first, count, release, ...(grantedMs !== undefined && { grantedMs }), ...(admits && { admits }) };
+    // Without a watcher, Redis restores no lock.
+    const watch: Hold['watch'] = (watcher) => hold.watch?.(watcher);
+    const granted = {
+      first,
+      count,
+      release,
+      watch,
+      ...(grantedMs !== undefined && { grantedMs }),
+      ...(admits && { admits }),
+    };
     if (!hold.renew) {
       this.#remember(key, { ...{ owner, first, count }, bounds: () => getHoldBounds(hold, leaseMs) });
       return {
@@ -124,7 +133,6 @@ export class RecordingBackend implements LockBackend {
         get isLost() {
           return hold.isLost ?? false;
         },
-        watch: (watcher) => hold.watch?.(watcher),
       };
     }
     this.#remember(key, { ...{ owner, first, count }, bounds: () => bounds });

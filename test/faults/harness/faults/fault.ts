@@ -62,7 +62,11 @@ export interface Fault {
   readonly keepsLeases?: true;
   /** The run tests the backend's queue, and fails unless handoffs went through it. */
   readonly usesQueue?: true;
+  /** Replaces members of the fault on the backends with these names. */
+  readonly overrides?: Readonly<Record<string, Partial<Fault>>>;
 }
+
+export const withOverrides = (fault: Fault, { name }: BackendKind): Fault => ({ ...fault, ...fault.overrides?.[name] });
 
 export const onAllBackends = ({ isVariant }: BackendKind): boolean => !isVariant;
 export const withProxy = ({ hasProxy, isVariant }: BackendKind): boolean => hasProxy && !isVariant;

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { tokenReset, type Excuse, droppedLease, slowAttempt } from '../checker/excuses.js';
 import { type Fault, type FaultContext, withServer, withDisruption } from './fault.js';
 
@@ -20,6 +21,24 @@ const backendFault = (
     return hits;
   },
 });
+
+/** How long the processes request no lock from a Redis that has lost its data. */
+const REDIS_PAUSE_MS = 10_000;
+
+/** Redis has no known limit in F41. Its holders keep their keys until after the pause, and must restore their locks. */
+const amnesiaOnRedis: Partial<Fault> = {
+  scenarios: ['hangs'],
+  // The lease must outlast the restart.
+  leaseMs: () => 4_000,
+  keepsLeases: true,
+  excuses: () => undefined,
+  async inject({ backend, waitLeases }) {
+    await backend.server!.restart('lost');
+    await sleep(REDIS_PAUSE_MS);
+    await waitLeases(0.25, 0.5);
+    return 1;
+  },
+};
 
 /** Faults of the backend's server. */
 export const serverFaults: readonly Fault[] = [
@@ -50,6 +69,7 @@ export const serverFaults: readonly Fault[] = [
     // A server that has lost its leases grants the keys again. ZooKeeper clients notice a lost session immediately, but
     // the transaction IDs, which serve as tokens, restart from zero and may repeat.
     excuses: ({ name }) => (name === 'zookeeper' ? tokenReset : droppedLease),
+    overrides: { redis: amnesiaOnRedis },
   },
   {
     id: 'F42',

@@ -18,7 +18,8 @@ or a semaphore permit. Each process connects through its own TCP proxy, except o
 harness injects one kind of fault repeatedly, at random times that a seed determines. The processes record every request
 and result on a shared monotonic clock. Scheduling makes the counts vary between runs.
 
-Except in the queue runs, leases last from 150 ms to 2 s, so that faults outlast them.
+Except in the queue runs, leases last from 150 ms to 2 s, so that faults outlast them. F41 on Redis has a lease of 4 s, which
+its holders must keep through the restart.
 
 ### Queue runs
 
@@ -75,8 +76,8 @@ export const LIMITS = `## Known limits
 Under the following faults, a rule cannot be kept. The first two limits come from the servers, and the last two from this
 package's compare-and-swap protocol. These cells never count as passed, even if a run saw no violation.
 
-- **The backend drops a lease early.** This happens when a server loses its data (F41), when its clock jumps forward
-  (F46), and when an administrator deletes a lock (F53). The key can be granted again before the first holder notices,
+- **The backend drops a lease early.** This happens when a server other than Redis loses its data (F41), when a clock
+  jumps forward on the server (F46), and when an administrator deletes a lock (F53). The key can be granted again before the first holder notices,
   so two holders overlap. The checker accepts the overlap only if the first grant precedes the fault and ends within one
   lease of it, and the second grant follows the fault and has the larger token. Fenced writes stay safe.
 - **ZooKeeper loses all its data** (F41). Its transaction IDs are the fencing tokens, and they restart from zero. The
