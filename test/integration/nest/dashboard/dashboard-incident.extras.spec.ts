@@ -26,6 +26,7 @@ interface Commands {
   ring(key: string, work: 'succeed' | 'hang', options?: JobOptions): undefined;
   countRuns(): number;
   register(key: string): undefined;
+  scheduleWithoutTimer(key: string): undefined;
   pause(key: string, reason: string): boolean;
   resume(key: string): boolean;
 }
@@ -43,10 +44,17 @@ async function startPostgresWithTables(): Promise<SqlServer> {
   return server;
 }
 
+/** A restart without data would remove the tables of PostgreSQL too. */
+async function loseData(server: RedisServer | SqlServer): Promise<void> {
+  if ('createTable' in server) await server.administer((query) => query('TRUNCATE nestjs_locked_marks'));
+  else await server.restart('lost');
+}
+
+// The last value limits the time until the jobs are back after a data loss. Only Redis reveals a loss by its restart.
 describe.each([
-  ['redis', startRedis, (url: string) => redis({ url })],
-  ['postgres', startPostgresWithTables, (url: string) => postgres({ url })],
-])('on %s, the dashboard', (name, startServer, createBackend) => {
+  ['redis', startRedis, (url: string) => redis({ url }), 15_000],
+  ['postgres', startPostgresWithTables, (url: string) => postgres({ url }), 60_000],
+])('on %s, the dashboard', (name, startServer, createBackend, restoreMs) => {
   let server: RedisServer | SqlServer;
   let workers: CommandChild<Commands>[] = [];
 
@@ -225,6 +233,34 @@ describe.each([
 
       expect(await getJobStates(page)).toEqual({ 'shop:export': 'Hung or late' });
       await saveScreenshot(page, `${name}-second-attempt`);
+    },
+    TIMEOUT_MS,
+  );
+
+  it(
+    'shows the jobs again after a data loss, with an unknown history, and shows a missed tick as overdue',
+    async () => {
+      const [web1, web2] = [await startWorker('web-1'), await startWorker('web-2')];
+      const page = await openDashboard();
+      await web1.call('runJob', 'daily', 'succeed');
+      await web2.call('scheduleWithoutTimer', 'missed');
+      const daily = getSection(page, 'Jobs').locator('tbody', { hasText: 'shop:daily' });
+      await daily.getByText('Done', { exact: true }).waitFor();
+      const nextRun = await daily.locator('[data-heading="Next run"]').textContent();
+
+      await loseData(server);
+
+      await daily.getByText('The backend lost its data').waitFor({ timeout: restoreMs });
+      const missed = getSection(page, 'Jobs').locator('tbody', { hasText: 'shop:missed' });
+      await missed.filter({ hasText: 'The backend lost its data' }).getByText('Overdue', { exact: true }).waitFor();
+      await saveScreenshot(page, `${name}-data-loss`);
+      expect(await daily.locator('td').allTextContents()).toEqual([
+        'Scheduled',
+        expect.stringMatching(/^Unknown/),
+        'Unknown',
+        nextRun,
+        'Pause',
+      ]);
     },
     TIMEOUT_MS,
   );

@@ -78,6 +78,8 @@ const commands = {
   },
   countRuns: () => runCount,
   register: (key) => void locks.job(key, DAILY),
+  /** Starts a job as an application does. It has no timer, so it misses the tick of each second. */
+  scheduleWithoutTimer: (key) => locks.job(key, every(1_000)).syncSchedule(),
   pause: (key, reason) => locks.pauseJob(key, { reason }),
   resume: (key) => locks.resumeJob(key),
 };
