@@ -1,4 +1,5 @@
-// Several processes contend while a Redis without persistence is restarted. The full run also measures the last release.
+// Several processes contend while a Redis without persistence is restarted. The full run also measures the last release,
+// alone and together with the present code.
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -92,7 +93,8 @@ function countFallenTokens(sections: readonly Section[]): number {
   }).length;
 }
 
-async function runChaos(script: string, { servers, urls }: Deployment) {
+/** The processes run the scripts in turn. */
+async function runChaos(scripts: readonly string[], { servers, urls }: Deployment) {
   const startedAt = performance.now();
   const random = createSeededRandom(SEED);
   const folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-chaos-'));
@@ -110,6 +112,7 @@ async function runChaos(script: string, { servers, urls }: Deployment) {
   const children = Array.from({ length: PROCESSES }, (_, index) => {
     const ownUrls = urls.map((url, i) => (urls.length > 1 && i === index ? deadLink.url : url));
     const plans = locks.map((lock) => ({ ...lock, workTimes: createWorkTimes(lock.key) }));
+    const script = scripts[index % scripts.length]!;
     return new Child<Start | Section>(script, [JSON.stringify({ urls: ownUrls, folder, plans })], { silent: true });
   });
 
@@ -158,22 +161,25 @@ async function runChaos(script: string, { servers, urls }: Deployment) {
   }
 }
 
-async function measure(script: string, start: () => Promise<Deployment>): ReturnType<typeof runChaos> {
+async function measure(scripts: readonly string[], start: () => Promise<Deployment>): ReturnType<typeof runChaos> {
   const deployment = await start();
 
   try {
-    return await runChaos(script, deployment);
+    return await runChaos(scripts, deployment);
   } finally {
     await stopAll(deployment.servers);
   }
 }
 
-async function measureRelease(start: () => Promise<Deployment>): ReturnType<typeof runChaos> {
+async function measureRelease(
+  start: () => Promise<Deployment>,
+  ...otherScripts: string[]
+): ReturnType<typeof runChaos> {
   const released = await Project.fromTarball(RELEASE_TARBALL);
 
   try {
     await released.copy(SCRIPT);
-    return await measure(join(released.folder, SCRIPT), start);
+    return await measure([...otherScripts, join(released.folder, SCRIPT)], start);
   } finally {
     await released.remove();
   }
@@ -182,9 +188,21 @@ async function measureRelease(start: () => Promise<Deployment>): ReturnType<type
 it.concurrent.each(Object.entries(DEPLOYMENTS))(
   'restarts give no key a second holder on %s',
   async (name, start) => {
-    const [present, released] = await Promise.all([measure(SCRIPT, start), IS_FULL_RUN && measureRelease(start)]);
+    const [present, released] = await Promise.all([measure([SCRIPT], start), IS_FULL_RUN && measureRelease(start)]);
     if (released) printNote(`Restarts on ${name}: ${JSON.stringify({ present, released })}`);
     expect(present).toMatchObject({ overlaps: 0, lostUpdates: 0, fallenTokens: 0 });
   },
   600_000,
 );
+
+if (IS_FULL_RUN) {
+  it.concurrent.each(Object.entries(DEPLOYMENTS))(
+    'restarts give no key a second holder on %s that the last release shares',
+    async (name, start) => {
+      const mixed = await measureRelease(start, SCRIPT);
+      printNote(`Restarts on ${name}: ${JSON.stringify({ mixed })}`);
+      expect(mixed).toMatchObject({ overlaps: 0, lostUpdates: 0, fallenTokens: 0 });
+    },
+    600_000,
+  );
+}
