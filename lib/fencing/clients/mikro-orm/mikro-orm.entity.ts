@@ -48,7 +48,6 @@ interface State {
   /** Overrides whether a relation to the entity is serialized as an object. An INSERT sets it on related entities. */
   __populated?: boolean;
   __em: unknown;
-  hasPrimaryKey(): boolean;
   toReference(): object;
   getSchema(): string | undefined;
 }
@@ -160,6 +159,15 @@ export function listEntities(em: EntityOwner): Entity[] {
   }
 
   return [...entities];
+}
+
+/** Returns the prototype of MikroORM's `Collection`, which this package cannot import, if an entity has a collection. */
+export function findCollectionPrototype(em: EntityOwner): object | undefined {
+  const values = listEntities(em).flatMap((entity) =>
+    getState(entity).__meta.relations.map(({ name }) => entity[name]),
+  );
+  const collection = values.find(isCollection);
+  return collection && (Object.getPrototypeOf(collection) as object);
 }
 
 /**
