@@ -5,15 +5,16 @@ import type { INestApplication, Type } from '@nestjs/common';
 import { DataSource } from 'typeorm';
 import { allowWarnings } from '../../support/allow-warnings.js';
 import { readCodeBlocks } from '../../support/manual.js';
+import { until } from '../../support/nest/application.js';
 import { AuditEntry, Backorder, type ShopService, User } from './contexts/database-writes.js';
 import { DATABASE_WRITES, DatabaseShop } from './database-shop.js';
 import { replacePassage } from './import-example.js';
 
 /** What the examples of the checklist use without an import. */
 const IMPORTS = `
-import { Injectable, NotFoundException, UnauthorizedException } from '@nestjs/common';
+import { BadRequestException, Injectable, NotFoundException, UnauthorizedException } from '@nestjs/common';
 import { InjectRepository } from '@nestjs/typeorm';
-import { afterCommit, Locked } from 'nestjs-locked';
+import { afterCommit, detached, Locked } from 'nestjs-locked';
 import { EntityManager, Repository } from 'typeorm';
 import { AuditEntry, Backorder, User, verifyPassword } from '${resolve('test/package/docs/contexts/database-writes.ts')}';
 import { Item } from './item.entity.js';
@@ -108,6 +109,36 @@ describe('a write before a deliberate throw', () => {
     const code = await readExample('A write before a deliberate throw');
     await failFiveTimes(replacePassage(code, 'return isValid;', 'if (!isValid) throw new UnauthorizedException(); $&'));
     expect(await query('SELECT failures FROM "user"')).toEqual([{ failures: 0 }]);
+  });
+});
+
+describe('an independent write', () => {
+  interface ReturnService {
+    takeBack(id: number, count: number): Promise<void>;
+  }
+
+  const readEntries = () => query('SELECT * FROM audit_entry');
+
+  it('stores the entry and the stock', async () => {
+    const service = await startService<ReturnService>(await readExample('An independent write'));
+    await service.takeBack(1, 2);
+    await until(async () => (await readEntries()).length === 1);
+    expect(await readItems()).toEqual([{ stock: 5 }]);
+  });
+
+  it('stores the entry of a method that throws', async () => {
+    const service = await startService<ReturnService>(await readExample('An independent write'));
+    await expect(service.takeBack(1, 0)).rejects.toThrow('Bad Request');
+    await until(async () => (await readEntries()).length === 1);
+    expect(await readItems()).toEqual([{ stock: 3 }]);
+  });
+
+  it('fails the whole call without detached(), although its error is caught', async () => {
+    const example = await readExample('An independent write');
+    const code = replacePassage(example, /detached\(\(\) => (.*)\)\.catch.*/, 'void $1.catch(() => undefined);');
+    const service = await startService<ReturnService>(code);
+    await expect(service.takeBack(1, 2)).rejects.toMatchObject({ name: 'LockUsageError' });
+    expect([await readItems(), await readEntries()]).toEqual([[{ stock: 3 }], []]);
   });
 });
 

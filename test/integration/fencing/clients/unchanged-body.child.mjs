@@ -21,6 +21,7 @@ async function setUpMongoose() {
       await model.init();
       return {
         insert: (entry) => model.create({ entry }),
+        insertIndependently: (entry) => model.create([{ entry }], { session: null }),
         list: () => model.find(),
         nest: (work) => app.get(getConnectionToken()).transaction(work),
       };
@@ -46,6 +47,7 @@ async function setUpSequelize() {
       );
       return {
         insert: (entry) => model.create({ entry }),
+        insertIndependently: (entry) => model.create({ entry }, { transaction: null }),
         list: () => model.findAll(),
         nest: (work) => sequelize.transaction(work),
       };
@@ -58,6 +60,7 @@ async function setUpMikroOrm() {
   const em = transactions.client;
   const steps = {
     insert: (entry) => em.execute('INSERT INTO entries VALUES (?)', [entry]),
+    insertIndependently: (entry) => em.fork().insert('entries', { entry }),
     list: () => em.fork().execute('SELECT entry FROM entries'),
     nest: (work) => em.transactional(work),
   };
@@ -79,8 +82,10 @@ async function setUpCls() {
     register: clsTransactions,
     use(app) {
       const db = app.get(getTransactionToken());
+      const insert = async (entry) => await db.execute(`INSERT INTO entries VALUES ('${entry}')`);
       return {
-        insert: async (entry) => await db.execute(`INSERT INTO entries VALUES ('${entry}')`),
+        insert,
+        insertIndependently: (entry) => app.get(TransactionHost).withoutTransaction(() => insert(entry)),
         list: async () => (await client.execute('SELECT entry FROM entries'))[0],
         nest: (work) => app.get(TransactionHost).withTransaction(work),
       };
@@ -102,7 +107,7 @@ const locks = LockModule.forRootAsync({
 });
 const root = { module: class App {}, imports: [...imports, locks], providers: [Service] };
 const app = await NestFactory.createApplicationContext(root, { logger: ['error'] });
-const { insert, list, nest } = await use(app);
+const { insert, insertIndependently, list, nest } = await use(app);
 
 const declined = new Error('declined');
 const assertRefused = (error) => error.message.includes('outside its fenced transaction') || Promise.reject(error);
@@ -122,7 +127,17 @@ await Promise.all(
     rollBack(`thrown:${i}`, () => insert(`thrown ${i}`)),
   ]).flat(),
 );
+// The guide's way to write independently. There are more calls than connections, and none awaits its write.
+const independentWrites = [];
+await Promise.all(
+  Array.from({ length: 10 }, (_, i) =>
+    rollBack(`independent:${i}`, async () => {
+      independentWrites.push(detached(() => insertIndependently(`independent ${i}`)));
+    }),
+  ),
+);
+await Promise.all(independentWrites);
 
-const stored = { returned: 0, thrown: 0, inner: 0, detached: 0 };
+const stored = { returned: 0, thrown: 0, inner: 0, detached: 0, independent: 0 };
 for (const { entry } of await list()) stored[entry.split(' ')[0]]++;
 process.stdout.write(JSON.stringify(stored), () => process.exit());

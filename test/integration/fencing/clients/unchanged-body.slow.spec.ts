@@ -6,7 +6,13 @@ const bank = useBank('mariadb', TABLES);
 it.each(['MikroORM', 'nestjs-cls'])(
   '%s rolls back an unchanged body, with its inner transaction and detached()',
   async (client) => {
-    expect(await countStoredWrites(client, bank.url)).toEqual({ returned: 30, thrown: 0, inner: 0, detached: 0 });
+    expect(await countStoredWrites(client, bank.url)).toEqual({
+      returned: 30,
+      thrown: 0,
+      inner: 0,
+      detached: 0,
+      independent: 10,
+    });
   },
   120_000,
 );

@@ -10,5 +10,5 @@ afterAll(() => server.stop());
 
 it('@nestjs/mongoose with transactionAsyncLocalStorage rolls back an unchanged body, and refuses an inner transaction', async () => {
   const stored = await countStoredWrites('Mongoose', server.url);
-  expect(stored).toEqual({ returned: 30, thrown: 0, inner: 0, detached: 0 });
+  expect(stored).toEqual({ returned: 30, thrown: 0, inner: 0, detached: 0, independent: 10 });
 }, 120_000);
