@@ -4,6 +4,7 @@ import { describeBusyProcesses } from './fleet/describe-busy-processes.js';
 import { describeClaims } from './fleet/describe-claims.js';
 import { describeLocks } from './fleet/describe-locks.js';
 import { describeOperations } from './fleet/describe-operations.js';
+import { describeSpellings } from './fleet/describe-spellings.js';
 import { useFleet } from './fleet/fleet.js';
 import { useRelease } from './fleet/use-release.js';
 
@@ -12,6 +13,7 @@ const getRelease = useRelease();
 describe.each(DEDICATED_BACKEND_NAMES)('a mixed fleet on %s', (backend) => {
   const fleet = useFleet(getRelease, DEDICATED_BACKENDS[backend]);
   describeLocks(fleet, { hasQueue: backend !== 'sqlite' });
+  describeSpellings(fleet);
   describeOperations(fleet);
   describeBusyProcesses(fleet);
   describeClaims(fleet);

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { rounds, timeoutForRounds } from '../../../support/rounds.js';
-import type { Fleet } from './fleet.js';
-import type { Caller } from './worker.js';
+import type { Fleet, Version } from './fleet.js';
+import type { Caller, Worker } from './worker.js';
 
 /** Limits only a run in which a worker starves. Other runs end as soon as every worker has had its turns. */
 const TIMEOUT_MS = timeoutForRounds(45_000);
@@ -41,22 +41,24 @@ export interface Contention {
 export async function contend(
   fleet: Fleet,
   key: string,
-  callers: readonly Caller[],
+  callers: readonly Caller[] | Record<Version, readonly Caller[]>,
   sample?: () => Promise<void>,
 ): Promise<Contention> {
   const { workers } = fleet;
+  const getCallers = (worker: Worker): readonly Caller[] =>
+    'present' in callers ? callers[fleet.of('present').includes(worker) ? 'present' : 'released'] : callers;
   const folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-fleet-'));
   const files = { log: join(folder, 'log'), counter: join(folder, 'counter') };
   try {
     await Promise.all([writeFile(files.log, ''), writeFile(files.counter, '0')]);
-    const loops = Promise.all(workers.map((worker) => worker.call('contend', key, callers, files)));
+    const loops = Promise.all(workers.map((worker) => worker.call('contend', key, getCallers(worker), files)));
     const deadline = performance.now() + TIMEOUT_MS;
     let starved: string[];
     try {
       do {
         await Promise.race([loops, sleep(50)]);
         await sample?.();
-        starved = findStarved(fleet, callers, await readSections(files.log));
+        starved = findStarved(fleet, workers.flatMap(getCallers), await readSections(files.log));
       } while (starved.length > 0 && performance.now() < deadline);
     } finally {
       await Promise.all(workers.map((worker) => worker.call('stopContending')));

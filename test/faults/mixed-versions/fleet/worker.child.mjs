@@ -3,12 +3,14 @@
 import { appendFileSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { currentTick, every, Locker } from 'nestjs-locked/core';
+import { currentLease, currentTick, every, Locker } from 'nestjs-locked/core';
 import { openBackend } from '../../../support/processes/open-backend.mjs';
 
 const [name, url, tickMs] = process.argv.slice(2);
 // No `lease`: the fleet runs with the default, which is long enough for the SQL backends to queue.
-const locks = new Locker(await openBackend(url), { wait: '60s' });
+const backend = await openBackend(url);
+const locks = new Locker(backend, { wait: '60s' });
+const exactLocks = new Locker(backend, { wait: '60s', heartbeat: false, strict: { allow: ['key-spelling'] } });
 const leases = new Map();
 
 let isContending = false;
@@ -20,9 +22,9 @@ const interval = every(Number(tickMs));
 const schedule = { ...interval, lastDue: (at) => interval.lastDue(Math.min(at, dueTick)) };
 
 /** Logs entry and exit while holding the lock. Appends are atomic, so the log orders the sections of all processes. */
-async function criticalSection({ log, counter }, role, lease) {
+async function criticalSection({ log, counter }, role) {
   const record = (event) => appendFileSync(log, `${JSON.stringify({ worker: name, role, ...event })}\n`);
-  record({ type: 'enter', token: String(lease.token) });
+  record({ type: 'enter', token: String(currentLease().token) });
   const count = Number(await readFile(counter, 'utf8'));
   await sleep(2);
   if (role === 'writer') await writeFile(counter, String(count + 1));
@@ -53,8 +55,9 @@ const commands = {
 
   async contend(key, callers, files) {
     isContending = true;
-    const loop = async ({ role, options }) => {
-      while (isContending) await locks.using(key, options, (lease) => criticalSection(files, role, lease));
+    const loop = async ({ role, options, keys = key, keepsSpelling }) => {
+      const locker = keepsSpelling ? exactLocks : locks;
+      while (isContending) await locker.using(keys, options, () => criticalSection(files, role));
     };
     await Promise.all(callers.map(loop));
   },

@@ -19,6 +19,10 @@ export const TICK_MS = 1_000;
 export interface Caller {
   readonly role: 'writer' | 'reader' | 'permit';
   readonly options: LockOptions;
+  /** Replaces the key of the contention. */
+  readonly keys?: readonly string[];
+  /** Whether the caller's `Locker` allows `key-spelling`. */
+  readonly keepsSpelling?: boolean;
 }
 
 /** A `JobStatus` after JSON serialization. */
