@@ -117,6 +117,33 @@ describe('the schedule of a job', () => {
     expect(started).toEqual([1]);
   });
 
+  it('is restored over a snapshot that was taken during a run', async () => {
+    const locker = await startProcess();
+    await advanceToTick();
+    let snapshot: (string | undefined)[] = [];
+    await getJob(locker).ring(async () => (snapshot = await takeSnapshot()));
+    await restart(snapshot);
+    await startProcess();
+
+    expect(started).toEqual([]);
+    expect(await getStatus()).toMatchObject({ running: undefined, nextDue: at(2) });
+  });
+
+  it('is left to a run that has started since the loss', async () => {
+    const locker = await startProcess();
+    await tick(locker);
+    await advanceToTick();
+    await loseData();
+    const end = gate();
+    const running = getJob(locker).ring(() => end.opened);
+    await fixture.settle();
+    await reconnect();
+    expect((await getStatus()).running?.tick).toEqual(at(2));
+
+    end.open();
+    await running;
+  });
+
   it('still has the tick that became due before the restore', async () => {
     const locker = await startProcess();
     await advanceToTick();

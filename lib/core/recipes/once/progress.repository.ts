@@ -5,8 +5,8 @@ import { JobRecordRepository, type JobRecordSnapshot } from './job-record.reposi
 export interface JobProgress {
   readonly settled: number;
   readonly next: number | undefined;
-  /** Whether any run has ended. */
-  readonly hasRun: boolean;
+  /** When the latest run that has ended began, or `undefined` if there is none. */
+  readonly lastStart: number | undefined;
 }
 
 /** The record of a scheduled job. It remembers the job's progress, which never goes back, so that it can be restored. */
@@ -35,6 +35,6 @@ export class ProgressRepository extends JobRecordRepository {
 
   #remember({ settled, next, last }: JobRecord): void {
     if (settled === undefined || settled < (this.#progress?.settled ?? -Infinity)) return;
-    this.#progress = { settled, next, hasRun: last !== undefined || this.#progress?.hasRun === true };
+    this.#progress = { settled, next, lastStart: last?.since ?? this.#progress?.lastStart };
   }
 }

@@ -23,7 +23,7 @@ export async function restoreJob(job: JobRuntime): Promise<void> {
   }
 
   const { record } = await records.read();
-  const isHistoryLost = isBehind(record, progress) || (progress.hasRun && !record.last);
+  const isHistoryLost = isBehind(record, progress) || (progress.lastStart !== undefined && !record.last);
 
   const snapshot = await facts.update((stored, now): JobFacts | undefined => {
     // If the facts name a run, they were not lost, and a newer deployment has removed those of this schedule.
@@ -37,12 +37,15 @@ export async function restoreJob(job: JobRuntime): Promise<void> {
 }
 
 async function restoreProgress({ records, definition }: JobRuntime, progress: JobProgress): Promise<void> {
-  const { settled, next } = progress;
+  const { settled, next, lastStart = -Infinity } = progress;
   const nextField = next === undefined ? getNextField(definition.schedule, settled) : { next };
-  // A run in the record may have started since the loss, and a write would make its final compare-and-set fail.
-  await records.update((current) =>
-    isBehind(current, progress) && !current.run ? { ...current, settled, ...nextField } : undefined,
-  );
+
+  await records.update((current) => {
+    const { run, last } = current;
+    // A later run may have started since the loss, and a write would make its final compare-and-set fail.
+    if (!isBehind(current, progress) || (run && run.since > lastStart)) return undefined;
+    return { settled, ...(last && { last }), ...nextField };
+  });
 }
 
 /** `settled` never goes back, unless the backend has lost data. */
