@@ -47,7 +47,10 @@ function createPrismaView(tx: object, monitor: StatementMonitor, nested: NestedT
   const nest = (begin: Method, work: Method, rest: unknown[]): Promise<unknown> =>
     nested.run(
       (callback) => begin(callback, ...rest),
-      (inner, nextLevel) => work(createPrismaView(inner, monitor, nextLevel)),
+      (inner, nextLevel) => {
+        const runWork = (): unknown => work(createPrismaView(inner, monitor, nextLevel));
+        return monitor.snapshot ? monitor.snapshot.runInner(runWork) : runWork();
+      },
     );
   const view = new Proxy(tx, {
     get(_, name, receiver) {

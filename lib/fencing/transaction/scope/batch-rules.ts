@@ -10,7 +10,7 @@
  *
  * In a run, a method with `transaction` on another database is therefore refused, and so is `plainTransaction()`. A
  * `fencedTransaction()` on another database may commit only under the run's own lease. If the run then fails, nothing
- * repeats, and every call gets the error. The `allow` list of `strict` does not apply to the queries of a run.
+ * repeats, and every call gets the error. The `allow` list of `strict` does not apply to the writes of a run.
  *
  * The tasks that a failed run has left running can neither begin a fenced transaction, nor write with TypeORM or a
  * joined client. This has no time limit, so a loop that must outlive a run belongs in `detached()`. The callback of a timer

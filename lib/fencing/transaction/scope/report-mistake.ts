@@ -15,8 +15,18 @@ const refusedUnits = new WeakSet<Unit>();
 
 /** @param problem The rest of a sentence whose subject is the method. */
 export function reportMistake(unit: Unit, id: WarningId, problem: string): void {
-  refuseIfStrict(unit, id, `${unit.call.method ?? 'A callback of fencedTransaction()'} ${problem}`);
+  refuseIfStrict(unit, id, describe(unit, problem));
   unit.warn(id, problem);
+}
+
+/** Like {@link reportMistake}, for a mistake that a repeat does not make worse. `strict` can allow it with `batch` too. */
+export function reportUnlessAllowed(unit: Unit, id: WarningId, problem: string): void {
+  refuseUnlessAllowed(unit, id, describe(unit, problem));
+  unit.warn(id, problem);
+}
+
+function describe(unit: Unit, problem: string): string {
+  return `${unit.call.method ?? 'A callback of fencedTransaction()'} ${problem}`;
 }
 
 /**
@@ -31,7 +41,11 @@ export function refuseIfStrict(unit: Unit | undefined, id: WarningId, message: s
     );
   }
 
-  unit?.strict?.check(id, message, (error) => {
+  if (unit) refuseUnlessAllowed(unit, id, message);
+}
+
+function refuseUnlessAllowed(unit: Unit, id: WarningId, message: string): void {
+  unit.strict?.check(id, message, (error) => {
     refusedUnits.add(unit);
     unit.fail(error);
   });

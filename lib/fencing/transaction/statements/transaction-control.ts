@@ -61,6 +61,12 @@ function isMysql(engine: SqlEngine): boolean {
 export function listStatements(sql: string, engine: SqlEngine): string[] {
   // A bulk insert can have many megabytes.
   if (isLoneQuery(sql)) return [];
+  const text = removeQuotedText(sql, engine).replaceAll(/\s+/g, ' ');
+  return text.split(';').map((statement) => statement.trim().replace(STATEMENT_SETTINGS, ''));
+}
+
+/** Replaces each comment and each quoted text with a space. */
+export function removeQuotedText(sql: string, engine: SqlEngine): string {
   const opening = isMysql(engine)
     ? /['"`#]|--(?=\s|$)|\/\*(?:M?!\d*)?|\*\/(?!\*)/g
     : /['"`]|--|\/\*|(?<![\p{L}\w$])(?:[eE]'|\$(?:[\p{L}_][\p{L}\w]*)?\$)/gu;
@@ -75,8 +81,7 @@ export function listStatements(sql: string, engine: SqlEngine): string[] {
     code.push(`${QUOTED_KEYWORD.exec(sql.slice(match.index, position))?.[1] ?? ''} `);
   }
 
-  const text = (code.join('') + sql.slice(position)).replaceAll(/\s+/g, ' ');
-  return text.split(';').map((statement) => statement.trim().replace(STATEMENT_SETTINGS, ''));
+  return code.join('') + sql.slice(position);
 }
 
 /** Returns the position after the end of a comment or of quoted text. A doubled quote reads as two adjacent texts. */

@@ -5,7 +5,7 @@ import { importTool } from '../../../../support/fencing/open-client.mjs';
 import { DECLINED } from '../describe-joining.js';
 
 export type Model = Record<
-  'update' | 'delete' | 'create' | 'findUniqueOrThrow',
+  'update' | 'updateMany' | 'delete' | 'create' | 'findUniqueOrThrow',
   (args: object) => Promise<{ balance: number }>
 >;
 

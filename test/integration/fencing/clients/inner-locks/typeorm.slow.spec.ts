@@ -1,0 +1,4 @@
+import * as typeorm from 'typeorm';
+import { describeTypeOrm } from './describe-typeorm.js';
+
+describeTypeOrm(() => typeorm);
