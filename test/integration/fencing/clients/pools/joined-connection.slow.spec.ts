@@ -126,7 +126,8 @@ describe('a joined pool', () => {
   /** Takes a lock of the session, releases the connection, and writes. */
   async function lockAndRelease(error?: Error | boolean): Promise<void> {
     const connection = await pool.connect();
-    await connection.query('SELECT pg_advisory_lock(1)');
+    // The joined connection has the same session, but refuses this lock.
+    await currentTransaction(pool).query('SELECT pg_advisory_lock(1)');
     connection.release(error);
     await pool.query(APPEND, [1]);
   }
