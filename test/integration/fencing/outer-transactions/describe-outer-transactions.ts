@@ -135,6 +135,15 @@ export function describeOuterTransactions(
     expect([await bank.balances(), warnings]).toEqual([[101, 100, 100], []]);
   });
 
+  it('remembers FOR UPDATE throughout a long transaction', async () => {
+    await transaction(async (tx) => {
+      await tx.query(LOCK_ROW);
+      for (let i = 0; i < 20; i++) await tx.query('SELECT id FROM accounts');
+      await locked(() => deposit(tx));
+    });
+    expect([await bank.balances(), warnings]).toEqual([[101, 100, 100], []]);
+  });
+
   it('commits after a permit', async () => {
     await transaction((tx) => app.locks.using('account', { permits: 2 }, () => deposit(tx)));
     expect([await bank.balances(), warnings]).toEqual([[101, 100, 100], []]);
