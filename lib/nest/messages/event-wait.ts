@@ -114,13 +114,25 @@ export class EventWait {
     };
 
     const start = (): void => {
-      // An earlier event whose transaction fails to begin has handed the lock on before it prepares its retry.
+      // With a shared lock, an earlier event can fail while this one begins its transaction.
       assertTurn();
       queue.recordAttempt(undefined);
       leave();
     };
 
-    return attempt.run({ ...attempt.settings, waitMs, signal: entry.signal, queuedMs, hasOwnQuota }, start, assertTurn);
+    const underLock = async (work: () => unknown): Promise<unknown> => {
+      assertTurn();
+
+      try {
+        return await work();
+      } catch (error) {
+        // The transaction has failed to begin, and the release is about to hand the lock to the next event.
+        if (queue.has(entry)) queue.takeTurns();
+        throw error;
+      }
+    };
+
+    return attempt.run({ ...attempt.settings, waitMs, signal: entry.signal, queuedMs, hasOwnQuota }, start, underLock);
   }
 
   #canRetry(error: unknown): boolean {

@@ -34,5 +34,5 @@ export function createEarlyCompletingAttempt(call: HandlerCall, onHandlerStart: 
   });
 
   const attempt = createAttempt({ ...call, body }, onHandlerStart);
-  return { ...attempt, run: (settings, ...listeners) => attempt.run(adapt(settings), ...listeners) };
+  return { ...attempt, run: (settings, ...hooks) => attempt.run(adapt(settings), ...hooks) };
 }

@@ -23,6 +23,7 @@ import {
   memory,
 } from 'nestjs-locked';
 import { type FakeLocks, provideFakeLocks } from 'nestjs-locked/testing';
+import { FakeTransactionRunner } from '../../../lib/testing/fakes/fake-transactions.js';
 import { Gate } from '../../support/gate.js';
 import { boot, getResultOrCode, until } from '../../support/nest/application.js';
 
@@ -395,6 +396,16 @@ describe('with fake locks', () => {
 
     await until(() => handled.length + errors.length >= 1_100);
     expect([handled, errors]).toEqual([range(1_100), []]);
+  });
+
+  it('a listener whose transaction fails to begin is not overtaken, and no other transaction begins meanwhile', async () => {
+    jest.spyOn(Logger.prototype, 'warn').mockReturnValue(undefined);
+    const begin = jest.spyOn(FakeTransactionRunner.prototype, 'run').mockRejectedValueOnce(new Error('no connection'));
+
+    for (const id of range(5)) emitter().emit('transactional', new Sold(id));
+
+    await until(() => handled.length + errors.length >= 5);
+    expect([handled, errors, begin.mock.calls.length]).toEqual([range(5), [], 6]);
   });
 
   it('a listener does not wait for a key that the test has marked as busy', async () => {
