@@ -111,9 +111,10 @@ describe('the schedule of a job', () => {
     await tick(locker);
     await loseData(snapshot);
     await fixture.clock.advance(POLL_MS);
+    expect(await fixture.locker.jobs()).toMatchObject([{ nextDue: at(2), overdueMs: 0 }]);
+
     await startProcess();
 
-    expect(await getStatus()).toMatchObject({ nextDue: at(2), overdueMs: 0 });
     expect(started).toEqual([1]);
   });
 

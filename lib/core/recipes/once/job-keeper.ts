@@ -47,7 +47,11 @@ export class JobKeeper {
   #hasNewServer = false;
   #isClosed = false;
 
-  constructor(private readonly context: LockerContext) {}
+  /** @param onPossibleLoss is called whenever all jobs are checked */
+  constructor(
+    private readonly context: LockerContext,
+    private readonly onPossibleLoss: () => void,
+  ) {}
 
   /** Keeps the job until it is stopped. */
   keepJob(runtime: JobRuntime): void {
@@ -135,6 +139,7 @@ export class JobKeeper {
       if (revision !== this.#revision || (isRecheckDue && facts.isPaused)) this.#unchecked.add(key);
     }
 
+    if (revision !== this.#revision) this.onPossibleLoss();
     this.#revision = revision;
     if (isRecheckDue) this.#recheckAt = clock.mono() + RECHECK_INTERVAL_MS;
   }
