@@ -48,6 +48,16 @@ describe('batching of concurrent operations on one Redis server', () => {
   const release = (): Promise<boolean> => operations.release(names, '1.1.o', { used: 1 });
   const batchSizes = (): number[] => server.batches.map(({ length }) => length);
 
+  it('names the key of a failed renewal, but captures no stack trace for it', async () => {
+    const { stackTraceLimit } = Error;
+    const failure = operations.renew(names, '1.1.o', 1_000).catch((error: unknown) => error);
+    await nextIteration();
+    await server.reply(['- OOM no memory']);
+
+    expect(await failure).toMatchObject({ key: 'k', stack: expect.not.stringMatching(/\n\s+at /) as unknown });
+    expect(Error.stackTraceLimit).toBe(stackTraceLimit);
+  });
+
   it.each([[[]], [[null]], [[7]]])('rejects the call if its reply is corrupted: %j', async (corrupted) => {
     const released = release();
     await nextIteration();
