@@ -54,8 +54,8 @@ export function describeFencedTransaction(subject: AnySubject): void {
     } else describeRules<TestClient, TestDatabase>(subject, 1, rules);
     // These depend little on the server, and the quick run has them for the same clients on PostgreSQL.
     const hasCallRules = IS_FULL_RUN || subject.database.engine !== 'mariadb';
-    const ofCalls = hasCallRules ? { ...METHOD_RULES, ...PART_RULES, ...BATCH_CONTEXT_RULES, ...TIMER_RULES } : {};
-    describeRules<TestClient, TestDatabase>(subject, 4, { ...INJECTED_RULES, ...ofCalls });
+    const ofCalls = hasCallRules ? { ...METHOD_RULES, ...PART_RULES, ...BATCH_CONTEXT_RULES } : {};
+    describeRules<TestClient, TestDatabase>(subject, 4, { ...INJECTED_RULES, ...TIMER_RULES, ...ofCalls });
   });
 }
 
