@@ -10,6 +10,7 @@ const OBJECT_ID_LENGTH = 24;
 const POSSIBLE_ID = /[A-F](?:(?<=[\dA-Fa-f-]{12})|(?=[\dA-Fa-f-]{12}))/;
 /** Its digits are in upper case, and are no part of the ID beside it. */
 const ESCAPE_SEQUENCE = /(%[\dA-F]{2})/;
+const ESCAPED_HYPHEN = '%2D';
 /** An ObjectId must be a whole word, because it would otherwise match a part of every hash. */
 const HEXADECIMAL_ID = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|(?<![\da-z])[\da-f]{24}(?![\da-z])/gi;
 
@@ -20,6 +21,12 @@ export function lowerCaseIds(key: string): string {
 
 export function hasUpperCaseId(key: string): boolean {
   return mayHaveId(key) && lowerCaseIds(key) !== key;
+}
+
+/** Whether the key has an upper-case UUID whose hyphens a template such as `<a>-<b>` has escaped. */
+export function hasEscapedUpperCaseId(key: string): boolean {
+  if (!mayHaveId(key) || !key.includes(ESCAPED_HYPHEN)) return false;
+  return hasUpperCaseId(lowerCaseIds(key).replaceAll(ESCAPED_HYPHEN, '-'));
 }
 
 /** The opposite of {@link lowerCaseIds}. */

@@ -1,5 +1,6 @@
 import { jest } from '@jest/globals';
 import { currentLease, type Locker } from '../../../lib/core/index.js';
+import { runAsSeparateCaller } from '../../../lib/core/lease/lease-scope.js';
 import { every } from '../../../lib/core/recipes/once/schedule.js';
 import { setSharingOption } from '../../../lib/core/backend/sharing-option.js';
 import { provideFakeLocks } from '../../../lib/testing/index.js';
@@ -79,6 +80,42 @@ describe('once() with an upper-case ID', () => {
       return signal.aborted;
     });
     expect(isAborted).toBe(true);
+  });
+
+  it('is aborted by a revocation of its second lock', async () => {
+    const isAborted = await locker.once(UPPER, async ({ signal }) => {
+      const { locks } = await locker.list();
+      const { holders } = locks.find(({ key }) => key === UPPER)!;
+      await locker.revoke(UPPER, { id: holders[0]!.id, reason: 'It hangs.' });
+      return signal.aborted;
+    });
+    expect(isAborted).toBe(true);
+  });
+
+  it('logs a long task once', async () => {
+    const warn = jest.fn();
+    const finish = gate();
+    const running = fixture.createLocker({ logger: { warn } }).once(UPPER, { warnAfter: '1s' }, () => finish.opened);
+    await fixture.clock.advance(10_000);
+    finish.open();
+    await running;
+    expect(warn.mock.calls).toEqual([[expect.stringContaining(LOWER)]]);
+  });
+
+  it('runs once in listeners whose publishers hold the lower-case key', async () => {
+    const finish = gate();
+    const task = jest.fn(() => finish.opened);
+    const publish = (key: string) =>
+      watch(locker.using(LOWER, () => void runAsSeparateCaller(() => locker.once(key, task))));
+
+    publish(UPPER);
+    await fixture.clock.advance(1_000);
+    publish(LOWER);
+    await fixture.clock.advance(1_000);
+    finish.open();
+    await fixture.clock.advance(1_000);
+    expect(task).toHaveBeenCalledTimes(1);
+    expect(locker.counts()).toEqual({ held: 0, waiting: 0 });
   });
 
   it('runs inside a lock on the lower-case key, and counts for that spelling', async () => {

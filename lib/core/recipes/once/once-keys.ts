@@ -8,10 +8,11 @@
 
 import { getSharingOption } from '../../backend/sharing-option.js';
 import { toStoreKey } from '../../contract/key.js';
+import { warnAboutEscapedId } from '../../diagnostics/id-case.js';
 import { convertsIds } from '../../diagnostics/strict-mode.js';
 import { lowerCaseIds, upperCaseIds } from '../../keys/id-case.js';
 import type { LockerContext } from '../../lease/context.js';
-import { findInheritedLease, findJoinableLease } from '../../lease/joinable-lease.js';
+import { findJoinableLease } from '../../lease/joinable-lease.js';
 
 /** These options are functions of the user, which may reject a spelling that the application never passes. */
 const KEY_FUNCTIONS = new Set<unknown>(['keyOf', 'pathOf']);
@@ -29,6 +30,7 @@ export interface OnceKeys {
 export function getOnceKeys(context: LockerContext, locker: object, key: string, namespace: string): OnceKeys {
   if (!convertsIds(context.strict)) return { main: key, given: undefined, others: [] };
 
+  warnAboutEscapedId(key);
   const lower = lowerCaseIds(key);
   const main = lower === key || isLockedByCaller(locker, toStoreKey(namespace, lower)) ? key : lower;
   const spellings = new Set([key, lower]);
@@ -39,9 +41,11 @@ export function getOnceKeys(context: LockerContext, locker: object, key: string,
 
 /**
  * `once()` is not reentrant, so it would wait for its own caller. That caller's lock already excludes the other spellings.
+ * The lock of an event's publisher does not, because it can end before the listener's task.
+ *
  * A task that calls itself is a mistake in any spelling, and is reported as one.
  */
 function isLockedByCaller(locker: object, storeKey: string): boolean {
-  const lease = findJoinableLease(locker, storeKey) ?? findInheritedLease(locker, storeKey);
+  const lease = findJoinableLease(locker, storeKey);
   return lease !== undefined && lease.settings.role !== 'once';
 }

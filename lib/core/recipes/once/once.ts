@@ -100,6 +100,9 @@ export class Once {
     const givenLease = await releaseUnlessStarted(lease, () => this.#acquireGivenKey(givenKey));
     if (!givenLease) return undefined;
 
+    // An operator sees both locks, and the task only the main one.
+    givenLease.onRevoked = () => lease.revokeGracefully(givenLease.revocationReason as string);
+
     try {
       const records = this.#openRecords(givenKey);
       const start = await releaseUnlessStarted(lease, async () =>
@@ -127,7 +130,7 @@ export class Once {
   /** Returns `undefined` if the call must release the main lock and start again. */
   async #acquireGivenKey(key: string): Promise<HeldLease | undefined> {
     try {
-      return await this.#acquire(key, { ...this.settings, waitMs: GIVEN_KEY_WAIT_MS });
+      return await this.#acquire(key, { ...this.settings, waitMs: GIVEN_KEY_WAIT_MS, warnAfterMs: Infinity });
     } catch (error) {
       const isShuttingDown = this.context.maxWaitMs < Infinity;
       if (error instanceof LockTimeoutError && !isShuttingDown) return undefined;
