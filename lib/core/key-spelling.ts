@@ -10,7 +10,7 @@
 import { getSharingOption } from './backend/sharing-option.js';
 import { isKeyList } from './call/acquirer.js';
 import { toStoreKey } from './contract/key.js';
-import { refuseUpperCaseId, warnAboutEscapedId } from './diagnostics/id-case.js';
+import { refuseUpperCaseId } from './diagnostics/id-case.js';
 import { convertsIds } from './diagnostics/strict-mode.js';
 import { hasUpperCaseId, lowerCaseIds } from './keys/id-case.js';
 import type { LockerContext } from './lease/context.js';
@@ -59,7 +59,6 @@ export class KeySpelling {
   }
 
   #toLockKey(key: string, namespace: string): string {
-    warnAboutEscapedId(key);
     if (!hasUpperCaseId(key)) return key;
 
     const obstacle = this.#findObstacle(key, namespace);

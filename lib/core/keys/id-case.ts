@@ -1,7 +1,6 @@
 // A database finds one row by the upper-case and the lower-case form of a UUID or an ObjectId.
 //
-// Version 2.0.0 refuses to lock exactly the keys that `lowerCaseIds()` changes. Converting any other key would stop this
-// version from excluding that one.
+// Converting a further kind of ID changes its keys, so processes of the last release would no longer exclude current ones.
 
 import { MAX_KEY_BYTES } from '../contract/key.js';
 
@@ -11,22 +10,19 @@ const POSSIBLE_ID = /[A-F](?:(?<=[\dA-Fa-f-]{12})|(?=[\dA-Fa-f-]{12}))/;
 /** Its digits are in upper case, and are no part of the ID beside it. */
 const ESCAPE_SEQUENCE = /(%[\dA-F]{2})/;
 const ESCAPED_HYPHEN = '%2D';
+/** A UUID from a template such as `<shop>-<id>`, which escapes its hyphens. */
+const ESCAPED_UUID = /(?<!%[\dA-F]?)[\dA-Fa-f]{8}(?:%2D[\dA-Fa-f]{4}){3}%2D[\dA-Fa-f]{12}/g;
 /** An ObjectId must be a whole word, because it would otherwise match a part of every hash. */
 const HEXADECIMAL_ID = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|(?<![\da-z])[\da-f]{24}(?![\da-z])/gi;
 
 /** Returns the key with its UUIDs and ObjectIds in lower case. An invalid key is returned as it is. */
 export function lowerCaseIds(key: string): string {
-  return mayHaveId(key) && POSSIBLE_ID.test(key) ? replaceIds(key, (id) => id.toLowerCase()) : key;
+  const mayChange = mayHaveId(key) && (POSSIBLE_ID.test(key) || key.includes(ESCAPED_HYPHEN));
+  return mayChange ? replaceIds(key, (id) => id.toLowerCase()) : key;
 }
 
 export function hasUpperCaseId(key: string): boolean {
   return mayHaveId(key) && lowerCaseIds(key) !== key;
-}
-
-/** Whether the key has an upper-case UUID whose hyphens a template such as `<a>-<b>` has escaped. */
-export function hasEscapedUpperCaseId(key: string): boolean {
-  if (!mayHaveId(key) || !key.includes(ESCAPED_HYPHEN)) return false;
-  return hasUpperCaseId(lowerCaseIds(key).replaceAll(ESCAPED_HYPHEN, '-'));
 }
 
 /** The opposite of {@link lowerCaseIds}. */
@@ -39,7 +35,9 @@ function mayHaveId(key: unknown): boolean {
 }
 
 function replaceIds(key: string, convert: (id: string) => string): string {
+  const convertGroups = (uuid: string): string => uuid.split(ESCAPED_HYPHEN).map(convert).join(ESCAPED_HYPHEN);
+
   // The escape sequences are the parts at odd positions.
-  const parts = key.split(ESCAPE_SEQUENCE);
+  const parts = key.replace(ESCAPED_UUID, convertGroups).split(ESCAPE_SEQUENCE);
   return parts.map((part, index) => (index % 2 === 0 ? part.replace(HEXADECIMAL_ID, convert) : part)).join('');
 }

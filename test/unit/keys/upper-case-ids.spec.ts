@@ -86,20 +86,22 @@ describe('a lock on an upper-case ID', () => {
     }
   });
 
-  it.each(['using', 'once'] as const)('warns in %s() if a template has escaped the hyphens of a UUID', async (name) => {
-    const { locker } = new Fixture();
-    const getKey = (id: string) => formatKey`${name}:${OBJECT_ID}:${'shop'}-${id}`;
-    const readKey = (key: string) =>
-      name === 'using' ? locker.using(key, (lease) => lease.key) : locker.once(key, (lease) => lease.key);
+  it.each([UPPER_UUID, '12345678-A234-4234-8234-123456789012'])(
+    'converts %s if a template has escaped its hyphens',
+    async (id) => {
+      const { locker } = new Fixture();
+      const getKey = (spelling: string) => formatKey`order:${'Shop'}-${spelling}`;
+      const [upper, lower] = [getKey(id), getKey(id.toLowerCase())];
+      expect(lower).toContain('%2D');
 
-    await readKey(getKey(UUID));
-    await readKey(getKey(UUID).replace(OBJECT_ID, OBJECT_ID.toUpperCase()));
-    expect(warnings).toEqual([]);
-
-    // Version 2.0.0 locks this key as it is written.
-    expect(await readKey(getKey(UPPER_UUID))).toBe(getKey(UPPER_UUID));
-    expect(warnings).toEqual([expect.stringMatching(/escaped its hyphens.*stop the old processes/)]);
-  });
+      expect(await locker.using(upper, (lease) => lease.key)).toBe(lower);
+      expect([await locker.once(upper, () => 'ran'), await locker.once(lower, () => 'ran')]).toEqual([
+        'ran',
+        undefined,
+      ]);
+      expect(warnings).toEqual([]);
+    },
+  );
 
   it('is one lock in a list with both spellings', async () => {
     const held = await new Fixture().locker.acquire([UPPER, LOWER]);

@@ -8,7 +8,6 @@
 
 import { getSharingOption } from '../../backend/sharing-option.js';
 import { toStoreKey } from '../../contract/key.js';
-import { warnAboutEscapedId } from '../../diagnostics/id-case.js';
 import { convertsIds } from '../../diagnostics/strict-mode.js';
 import { lowerCaseIds, upperCaseIds } from '../../keys/id-case.js';
 import type { LockerContext } from '../../lease/context.js';
@@ -30,7 +29,6 @@ export interface OnceKeys {
 export function getOnceKeys(context: LockerContext, locker: object, key: string, namespace: string): OnceKeys {
   if (!convertsIds(context.strict)) return { main: key, given: undefined, others: [] };
 
-  warnAboutEscapedId(key);
   const lower = lowerCaseIds(key);
   const main = lower === key || isLockedByCaller(locker, toStoreKey(namespace, lower)) ? key : lower;
   const spellings = new Set([key, lower]);
