@@ -136,7 +136,7 @@ describe('RabbitMQ with manual ack', () => {
     async (decorator) => {
       const { fleet } = current;
       await fleet.start(consumer({ decorator }));
-      const invalid = orders(25, (id) => (id < 20 ? {} : { order: '507F1F77BCF86CD799439011' }));
+      const invalid = orders(25, (id) => (id < 20 ? {} : { order: '' }));
       await send([...invalid, ...free(5)]);
       await Promise.all([fleet.waitFor('processed', 5), rabbit.waitForDeadLetters(25)]);
       expect(await finish()).toEqual({ ...allProcessed(5), dropped: 25, queued: 0, deadLettered: 25 });
