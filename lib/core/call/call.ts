@@ -1,3 +1,4 @@
+import { getEventNumber } from '../async-context/event-handler.js';
 import type { Settings } from '../contract/options.js';
 import type { ObservedCall } from '../diagnostics/observed-call.js';
 import type { Caller, CallerLease, OwnLease } from '../lease/caller.js';
@@ -21,6 +22,7 @@ export class Call implements Caller, FifoEntry<Call> {
   trialUntil: number | undefined;
   held: LeaseScope | undefined = getLeaseScope();
   #inherited = getInheritedScopes();
+  readonly eventNumber = getEventNumber();
   readonly isFromLeftTask = this.held !== undefined && isLeftTask();
   awaitedLease: CallerLease | undefined = undefined;
   isStopped = false;

@@ -25,14 +25,13 @@ export const CALL_WARNING_MS = 750;
  *
  * @param waitingSince when the call began to wait, in monotonic ms
  */
-export function findHolderFailure({ settings }: Call, holder: InternalLease, waitingSince: number): Error | undefined {
+export function findHolderFailure(call: Call, holder: InternalLease, waitingSince: number): Error | undefined {
   const { failedAt, storeKey, backend } = holder;
   if (failedAt === undefined || failedAt - waitingSince < CALL_WARNING_MS) return undefined;
-  // Nothing would deliver the event of a listener again.
-  const isEvent = settings.queuedMs !== undefined;
-  if (isEvent) return undefined;
+  // The call handles an event that the holder has published, and nothing would deliver that event again.
+  if (call.eventNumber !== holder.call.eventNumber) return undefined;
 
-  const caller = describeCaller(settings);
+  const caller = describeCaller(call.settings);
   const error = createFailedHolderError(caller, { key: storeKey, backend });
   const message = `Nobody has handled the error of ${caller}, which has not run. ${error.message}`;
   return warnIfUnhandled(error, { id: 'reentrancy-call-failed', message });

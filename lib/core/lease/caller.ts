@@ -39,6 +39,8 @@ export interface Caller {
   readonly isWaitCapped: boolean;
   /** The leases of the async context in which the call was made. */
   readonly held: HeldScope | undefined;
+  /** Identifies the event in whose handler the call was made. */
+  readonly eventNumber: number | undefined;
   /** The lease of its own async context that the call waits for, instead of joining it. */
   readonly awaitedLease: CallerLease | undefined;
   /** Whether shutdown has ended the call. It then gets no further lease. */

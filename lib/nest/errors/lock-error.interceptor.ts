@@ -2,7 +2,7 @@ import type { CallHandler, ExecutionContext, NestInterceptor } from '@nestjs/com
 import { catchError, type Observable, throwError } from 'rxjs';
 import { LockError } from '../../core/contract/errors.js';
 import { getRawResponse } from './raw-response.js';
-import { runAsEventHandler } from '../../core/diagnostics/lock-order.js';
+import { runAsEventHandler } from '../../core/async-context/event-handler.js';
 import { getDelivery } from '../messages/delivery.js';
 import { markAsEventError } from '../messages/replies.js';
 import { logLockError, markAsLogged } from './lock-error.log.js';

@@ -47,7 +47,8 @@ function error(message) {
 const app = await NestFactory.createApplicationContext(AppModule, { logger: { log() {}, warn: error, error } });
 const [emitter, bus] = [app.get(EventEmitter2), app.get(EventBus)];
 
-const heapMb = await app.get(LockService).using('import', async () => {
+// The burst blocks the event loop, so the lease cannot be renewed.
+const heapMb = await app.get(LockService).using('import', { lease: '1m' }, async () => {
   for (let id = 0; id < events; id++) {
     if (kind === 'cqrs') bus.publish(new Sold(id));
     else if (kind === 'emitAsync') void emitter.emitAsync('sold', new Sold(id));

@@ -2,6 +2,7 @@
 import { jest } from '@jest/globals';
 import { type INestApplicationContext, Injectable, Logger, Scope } from '@nestjs/common';
 import { EventEmitter2, EventEmitterModule, OnEvent } from '@nestjs/event-emitter';
+import { from, lastValueFrom, timeout } from 'rxjs';
 import { LockBackendError, Locked, type LockModuleOptions, LockService, memory } from 'nestjs-locked';
 import { captureWarnings } from '../../support/capture-warnings.js';
 import { boot, getResultOrCode } from '../../support/nest/application.js';
@@ -54,6 +55,23 @@ class Listener {
   @Locked('stock', { reentrant: false })
   async onSeparate(sale: Sale): Promise<number> {
     return await handle(sale);
+  }
+
+  @OnEvent('forwarded')
+  async onForwarded(sale: Sale): Promise<number> {
+    return await locks.using('stock', () => handle(sale));
+  }
+
+  @OnEvent('packed')
+  @Locked('truck')
+  async onPacked(sale: Sale): Promise<number> {
+    return await locks.using('stock', () => handle(sale));
+  }
+
+  @OnEvent('hurried')
+  @Locked('stock')
+  async onHurried(sale: Sale): Promise<number> {
+    return await lastValueFrom(from(locks.using('stock', () => handle(sale))).pipe(timeout(2_000)));
   }
 
   @OnEvent('credited')
@@ -162,6 +180,7 @@ describe('an awaited emitAsync() whose key is stuck', () => {
     for (const release of releases) await release();
 
     expect([shipping.outcome, handled]).toEqual(['LOCK_TIMEOUT', [2]]);
+    expect(logs).toContainEqual(expect.stringMatching(/onShipped: 1 message dropped.*within 15000 ms.*LOCK_TIMEOUT/));
   });
 
   it('withdraws all events of a Promise.all()', async () => {
@@ -210,6 +229,19 @@ describe('an awaited emitAsync() whose key is stuck', () => {
     await release();
 
     expect([auditing.outcome, handled, logs]).toEqual([expect.any(Array), [1], []]);
+  });
+
+  it('goes on although later calls keep starting on another key of its list', async () => {
+    await start();
+    const release = await hold('order:1');
+
+    const ordering = publish('ordered', { id: 1 });
+    const traffic = setInterval(() => void locks.using('stock', () => sleep(450)), 450);
+    await advance(15_100);
+    clearInterval(traffic);
+
+    expect(ordering.outcome).toEqual([undefined]);
+    await release();
   });
 
   it('goes on although later events keep starting on another key of its list', async () => {
@@ -269,6 +301,33 @@ describe('a publisher that does not await emitAsync()', () => {
     expect([holding.outcome, handled]).toEqual(['DECLINED', [1]]);
     expect(warnings.filter((warning) => !warning.includes('does not seem to await'))).toEqual([]);
   });
+
+  it.each(['forwarded', 'packed'])(
+    'keeps the call that the listener of %s makes on its key, if it throws',
+    async (name) => {
+      await start();
+
+      watch(() =>
+        locks.using('stock', async () => {
+          void events.emitAsync(name, { id: 1 });
+          await sleep(2_000);
+          throw new Error('declined');
+        }),
+      );
+      await advance(2_100);
+
+      expect([handled, logs]).toEqual([[1], []]);
+    },
+  );
+});
+
+it('refuses a nested call that a listener has given up on', async () => {
+  await start();
+
+  const hurrying = publish('hurried', { id: 1 });
+  await advance(2_100);
+
+  expect([hurrying.outcome, handled, logs]).toEqual([[undefined], [], ['Timeout has occurred']]);
 });
 
 describe('backpressure', () => {
@@ -284,6 +343,16 @@ describe('backpressure', () => {
 
     expect([last.outcome, handled]).toEqual([[6], ids]);
     expect(logs).toEqual([]);
+  });
+
+  it('lasts while the ordinary calls ahead of the event keep starting', async () => {
+    await start();
+
+    for (const id of [1, 2, 3]) void locks.using('stock', () => handle({ id, workMs: 6_000 }));
+    const selling = publish('reserved', { id: 4 });
+    await advance(18_100);
+
+    expect([selling.outcome, handled, logs]).toEqual([[4], [1, 2, 3, 4], []]);
   });
 
   it('lasts while a listener runs', async () => {
@@ -318,18 +387,36 @@ describe('two transfers in opposite directions, whose listeners lock the other a
 });
 
 describe('during the shutdown and an outage', () => {
+  async function startRequest(shutdown: LockModuleOptions['shutdown'], work: () => unknown) {
+    const backend = memory();
+    jest.spyOn(backend, 'acquire').mockRejectedValue(new LockBackendError('down', { outcome: 'not-applied' }));
+    await start({ backend, shutdown });
+    const handling = getResultOrCode(work);
+    // NestJS closes its HTTP server in this step, which waits for the running requests.
+    jest.spyOn(app as unknown as { dispose(): unknown }, 'dispose').mockImplementation(() => handling);
+    return watch(() => handling);
+  }
+
+  it('a request that hides its `await` ends when `shutdown.drain` has passed too', async () => {
+    const emit = () => lastValueFrom(from(events.emitAsync('reserved', { id: 1 })));
+    const request = await startRequest({ drain: '20s' }, emit);
+
+    await advance(40_500);
+    const closing = app.close();
+    await advance(20_900);
+    expect(request.outcome).toBe('pending');
+    await advance(1_000);
+
+    expect(request.outcome).toBe('LOCK_TIMEOUT');
+    await Promise.all([closing, advance(2_000)]);
+  });
+
   it.each([
     ['sold', [undefined]],
     ['patient', [undefined]],
     ['reserved', 'LOCK_TIMEOUT'],
   ])('a request that awaits %s ends after `shutdown.wait`', async (name, outcome) => {
-    const backend = memory();
-    jest.spyOn(backend, 'acquire').mockRejectedValue(new LockBackendError('down', { outcome: 'not-applied' }));
-    await start({ backend, shutdown: { wait: '3s', drain: 0 } });
-    const handling = getResultOrCode(() => events.emitAsync(name, { id: 1 }));
-    const request = watch(() => handling);
-    // NestJS closes its HTTP server in this step, which waits for the running requests.
-    jest.spyOn(app as unknown as { dispose(): unknown }, 'dispose').mockImplementation(() => handling);
+    const request = await startRequest({ wait: '3s', drain: 0 }, () => events.emitAsync(name, { id: 1 }));
 
     await advance(5_500);
     const closing = app.close();
