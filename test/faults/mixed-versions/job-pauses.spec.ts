@@ -5,6 +5,7 @@ import * as present from '../../../lib/core/index.js';
 import { JOB_REVISION_KEY } from '../../../lib/core/operations/record-keys.js';
 import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
+import { FaultyBackend } from '../../support/core/faulty-backend.js';
 import type { Version } from './fleet/fleet.js';
 import { useReleaseLoader } from './fleet/load-package.js';
 
@@ -27,7 +28,8 @@ beforeEach(() => {
 
 async function startProcess(version: Version) {
   const core = version === 'present' ? present : await load('core');
-  const locker = new core.Locker(backend, { clock, heartbeat: false });
+  // The wrapper imitates a server, whose data can be lost.
+  const locker = new core.Locker(new FaultyBackend(clock, backend), { clock, heartbeat: false });
   const job = locker.job('job', core.every(HOUR));
   await job.catchUp(HOUR, () => runs++);
 
