@@ -2,6 +2,8 @@
  * An application can renew a token by sending AUTH on its client, as is usual with Microsoft Entra ID. No driver stores that
  * login, so the backend's connections would keep the first token, and fail once it has expired. This file watches the
  * commands of the application's client instead. A connection of the backend uses the latest login when it next connects.
+ *
+ * A login as another user is not a renewal, and is ignored. That user may lack the privileges for locks.
  */
 
 import type { Cluster, Redis, RedisOptions } from 'ioredis';
@@ -20,6 +22,8 @@ interface IoredisCommand {
 type IoredisQueues = Partial<Record<'commandQueue' | 'offlineQueue', { toArray(): { command: IoredisCommand }[] }>>;
 
 const LOGIN_COMMAND = /^(auth|hello)$/i;
+/** The user of a login without a name. */
+const DEFAULT_USER = 'default';
 
 /** The login of one client of the application. Its options are never changed. */
 export class ClientLogin {
@@ -42,6 +46,8 @@ export class ClientLogin {
     if (!sent) return;
 
     const { username, password } = this.getConfigured() ?? {};
+    if ((sent.username || DEFAULT_USER) !== (username || DEFAULT_USER)) return;
+
     const onAccepted = (): void => void (this.#latest = { sent, configured: { username, password } });
     // The application gets the error of a refused login.
     Promise.resolve(reply).then(onAccepted, () => undefined);

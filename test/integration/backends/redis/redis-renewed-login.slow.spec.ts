@@ -35,9 +35,9 @@ async function issueTokens(target: RedisServer): Promise<void> {
   await target.administer((admin) => admin.acl('SETUSER', USER, 'reset', 'on', ...tokens, '~*', '&*', '+@all'));
 }
 
-async function expire(token: string, target = server): Promise<void> {
-  await target.administer((admin) => admin.acl('SETUSER', USER, `<${token}`));
-  await target.administer((admin) => admin.client('KILL', 'USER', USER));
+async function expire(token: string, target = server, user = USER): Promise<void> {
+  await target.administer((admin) => admin.acl('SETUSER', user, `<${token}`));
+  await target.administer((admin) => admin.client('KILL', 'USER', user));
 }
 
 const connect = (driver: string) => clients.connect(driver, `redis://${USER}:first@${server.host}:${server.port}`);
@@ -115,6 +115,27 @@ describe.each(REDIS_DRIVERS)('a client of %s', (driver) => {
 
     await expect(auth(client, 'wrong')).rejects.toThrow('WRONGPASS');
     await expire('third');
+    await expectLocking(locker);
+  });
+
+  it('does not have a switch to a restricted user followed', async () => {
+    await server.administer((admin) => admin.acl('SETUSER', 'reader', 'reset', 'on', '>read', '~cache:*', '+@read'));
+    const client = await connect(driver);
+    const locker = await startLocker({ client });
+
+    await auth(client, 'second');
+    await send(client, 'AUTH', 'reader', 'read');
+    await expire('first');
+    await expectLocking(locker);
+  });
+
+  it('has a password of the default user followed, although its options name no user', async () => {
+    await server.administer((admin) => admin.acl('SETUSER', 'default', '>first', '>second'));
+    const client = await clients.connect(driver, `redis://:first@${server.host}:${server.port}`);
+    const locker = await startLocker({ client });
+
+    await send(client, 'AUTH', 'default', 'second');
+    await expire('first', server, 'default');
     await expectLocking(locker);
   });
 });
