@@ -166,6 +166,28 @@ describe('a restart without the data', () => {
   }
 
   it.concurrent(
+    'keeps a holder and has the long pause if the server has loaded an empty append-only file',
+    withSetup(async (setup) => {
+      const server = await setup.server({ appendonly: 'yes' });
+      const network = await setup.proxy(server);
+      const locker = await setup.locker(network);
+      const lease = await locker.acquire('key', LONG_LEASE);
+      await untilPinged(server);
+
+      network.refuse();
+      // The first run on the new disk creates the file.
+      await server.restart('lost');
+      await server.restart('kept');
+      // The last contact is then too old for a restore after the short pause.
+      await sleep(SHORT_PAUSE_MS);
+      await network.heal();
+
+      expect(await measurePause(locker)).toBeGreaterThan(SHORT_PAUSE_MS);
+      await expectRestored(server, lease);
+    }),
+  );
+
+  it.concurrent(
     'is noticed without the ready check',
     withSetup(async (setup) => {
       const server = await setup.server();

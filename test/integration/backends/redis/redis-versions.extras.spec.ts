@@ -99,6 +99,10 @@ it.each(['redis-6.2', 'redis-8'] as const)(
         const info = new ServerInfo(await server.administer((admin) => admin.info()));
         expect(info.inheritsWrites).toBe(data === 'kept');
       }
+
+      // The file of the last run is empty.
+      await server.restart('kept');
+      expect(new ServerInfo(await server.administer((admin) => admin.info())).inheritsWrites).toBe(false);
     } finally {
       await server.stop();
     }
