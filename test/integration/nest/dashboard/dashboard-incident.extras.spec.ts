@@ -50,11 +50,10 @@ async function loseData(server: RedisServer | SqlServer): Promise<void> {
   else await server.restart('lost');
 }
 
-// The last value limits the time until the jobs are back after a data loss. Only Redis reveals a loss by its restart.
 describe.each([
-  ['redis', startRedis, (url: string) => redis({ url }), 15_000],
-  ['postgres', startPostgresWithTables, (url: string) => postgres({ url }), 60_000],
-])('on %s, the dashboard', (name, startServer, createBackend, restoreMs) => {
+  ['redis', startRedis, (url: string) => redis({ url })],
+  ['postgres', startPostgresWithTables, (url: string) => postgres({ url })],
+])('on %s, the dashboard', (name, startServer, createBackend) => {
   let server: RedisServer | SqlServer;
   let workers: CommandChild<Commands>[] = [];
 
@@ -250,7 +249,7 @@ describe.each([
 
       await loseData(server);
 
-      await daily.getByText('The backend lost its data').waitFor({ timeout: restoreMs });
+      await daily.getByText('The backend lost its data').waitFor({ timeout: 15_000 });
       const missed = getSection(page, 'Jobs').locator('tbody', { hasText: 'shop:missed' });
       await missed.filter({ hasText: 'The backend lost its data' }).getByText('Overdue', { exact: true }).waitFor();
       await saveScreenshot(page, `${name}-data-loss`);
