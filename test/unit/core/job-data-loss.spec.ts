@@ -107,6 +107,7 @@ describe('the schedule of a job', () => {
     ['loads a snapshot', true],
   ])('is restored at the next poll if the backend %s unannounced, and no tick is repeated', async (_, hasSnapshot) => {
     const locker = await startProcess();
+    // This snapshot has no revision yet. One with the current revision goes unnoticed.
     const snapshot = hasSnapshot ? await takeSnapshot() : [];
     await tick(locker);
     await loseData(snapshot);
@@ -274,6 +275,19 @@ describe('a resumed job', () => {
     expect(started).toEqual([1]);
   });
 
+  it('stays resumed if a failover undoes the resumption before any poll has seen it', async () => {
+    const locker = await startProcess();
+    const operator = connect();
+    await operator.pauseJob(KEY, REASON);
+    await fixture.clock.advance(POLL_MS);
+    const snapshot = await takeSnapshot();
+    await operator.resumeJob(KEY);
+    await loseData(snapshot);
+    await tick(locker);
+
+    expect(started).toEqual([1]);
+  });
+
   it.each(['first', 'last'])('stays resumed if the only process that knows it reconnects %s', async (position) => {
     const locker = await startPaused();
     await connect().resumeJob(KEY);
@@ -316,6 +330,28 @@ describe('a resumed job', () => {
     expect(await failure(operator.resumeJob('setle'))).toMatchObject({ code: 'LOCK_USAGE' });
     await fixture.clock.advance(POLL_MS);
     expect(getBackend(operator).count('replaceMark')).toBe(0);
+  });
+});
+
+describe('a forgotten job', () => {
+  it('is neither polled nor restored by the process that has paused it', async () => {
+    await (await startProcess()).close();
+    const operator = connect();
+    await operator.pauseJob(KEY, REASON);
+    await operator.forgetJob(KEY);
+    await restart();
+
+    expect((await fixture.countLeaks()).timers).toBe(0);
+    expect(await takeSnapshot()).toEqual(MARKS.map(() => undefined));
+  });
+
+  it('keeps its pause in a process that still runs it', async () => {
+    const locker = await startProcess();
+    await locker.pauseJob(KEY, REASON);
+    await locker.forgetJob(KEY);
+    await restart();
+
+    expect((await getStatus()).paused).toMatchObject(REASON);
   });
 });
 

@@ -1,6 +1,6 @@
 /*
  * Lets a Locker's jobs outlast a loss of the backend's data. The keeper checks each job when the backend reports a new
- * server, and when the revision has changed (see `job-revision.ts`). A check learns of the job's pause, and stores again what
+ * server, and when the revision says so (see `job-revision.ts`). A check learns of the job's pause, and stores again what
  * the backend has lost (see `restore-job.ts`).
  *
  * It also checks a job that this process does not run, but has paused or resumed, because no other process may know of that.
@@ -12,7 +12,7 @@ import type { LockerContext } from '../../lease/context.js';
 import type { ClockTimer } from '../../time/clock.js';
 import { mapConcurrently } from '../../util/map-concurrently.js';
 import { JobFactsRepository } from './job-facts.repository.js';
-import { readJobRevision } from './job-revision.js';
+import { changeJobRevision, findChangedJobs, readJobRevision } from './job-revision.js';
 import type { JobRuntime } from './job-runtime.js';
 import { restoreJob } from './restore-job.js';
 
@@ -63,10 +63,22 @@ export class JobKeeper {
     return this.#jobs.get(key)?.facts ?? new JobFactsRepository(this.context.client, key);
   }
 
-  /** Keeps the pause of a job that this process has paused or resumed. */
-  keepPause(key: string, facts: JobFactsRepository): void {
-    const isRunning = this.#jobs.get(key)?.runtime?.stopSignal.aborted === false;
-    if (!isRunning) this.#add(key, { facts, keptSince: this.context.clock.mono() });
+  /**
+   * Keeps the pause of a job that this process has paused or resumed, and tells the other processes. A failure is only
+   * reported, because the change is already in force: every run reads the facts.
+   */
+  async announce(key: string, facts: JobFactsRepository): Promise<void> {
+    const { client, clock } = this.context;
+    this.#add(key, this.#findRunningJob(key) ?? { facts, keptSince: clock.mono() });
+    await changeJobRevision(client, key).catch((error: unknown) => this.#report(LABEL, error));
+
+    // A failover can undo the change together with that of the revision, which no poll would notice.
+    if (this.#jobs.has(key)) this.#unchecked.add(key);
+  }
+
+  /** Stops keeping the pause of a job that this process does not run. */
+  forget(key: string): void {
+    if (!this.#findRunningJob(key)) this.#jobs.delete(key);
   }
 
   close(): void {
@@ -74,6 +86,11 @@ export class JobKeeper {
     this.#timer?.cancel();
     this.#stopListening?.();
     this.#jobs.clear();
+  }
+
+  #findRunningJob(key: string): KeptJob | undefined {
+    const job = this.#jobs.get(key);
+    return job?.runtime?.stopSignal.aborted === false ? job : undefined;
   }
 
   #add(key: string, job: KeptJob): void {
@@ -101,6 +118,7 @@ export class JobKeeper {
     // In a cluster, the revision can be on a shard that has kept its data.
     if (this.#hasNewServer) this.#revision = undefined;
     this.#hasNewServer = false;
+    this.#timer = undefined;
     this.#isPolling = true;
 
     try {
@@ -118,6 +136,9 @@ export class JobKeeper {
   }
 
   #scheduleNextPoll(): void {
+    // Such a backend loses no data, and endless polls would slow down a test that advances its fake timers by days.
+    if (this.context.client.backend.marks?.isInProcess) return;
+
     this.#schedulePoll(this.#hasNewServer ? 0 : POLL_INTERVAL_MS);
   }
 
@@ -133,28 +154,30 @@ export class JobKeeper {
   async #findJobsToCheck(): Promise<void> {
     const { client, clock } = this.context;
     const revision = await readJobRevision(client);
-    const isRecheckDue = clock.mono() >= this.#recheckAt;
+    const changed = findChangedJobs(this.#revision, revision, this.#jobs.keys());
+    this.#revision = revision;
+
+    for (const key of changed ?? this.#jobs.keys()) this.#unchecked.add(key);
+    if (!changed) this.onPossibleLoss();
+    if (clock.mono() < this.#recheckAt) return;
+
+    this.#recheckAt = clock.mono() + RECHECK_INTERVAL_MS;
 
     for (const [key, { facts }] of this.#jobs) {
-      if (revision !== this.#revision || (isRecheckDue && facts.isPaused)) this.#unchecked.add(key);
+      if (facts.isPaused) this.#unchecked.add(key);
     }
-
-    if (revision !== this.#revision) this.onPossibleLoss();
-    this.#revision = revision;
-    if (isRecheckDue) this.#recheckAt = clock.mono() + RECHECK_INTERVAL_MS;
   }
 
   async #check(key: string): Promise<void> {
     const { runtime, facts } = this.#jobs.get(key) ?? {};
+    this.#unchecked.delete(key);
 
     try {
       await (runtime ? restoreThrottled(runtime) : facts?.refresh());
     } catch (error) {
       if (!runtime?.stopSignal.aborted) this.#report(runtime?.label ?? LABEL, error);
-      if (isOutage(error)) return;
+      if (isOutage(error)) this.#unchecked.add(key);
     }
-
-    this.#unchecked.delete(key);
   }
 
   #report(label: string, error: unknown): void {
