@@ -8,6 +8,7 @@ import { type Level, type Query, type Subject, useSubjects } from './subject.js'
 type Library = Pick<typeof TypeOrm, 'DataSource' | 'EntitySchema'>;
 
 const ORDERS_DDL = 'CREATE TABLE orders (id int PRIMARY KEY, owner int NOT NULL, state int NOT NULL DEFAULT 7)';
+const SEATS_DDL = 'CREATE TABLE seats (line varchar(9), place int, owner int, PRIMARY KEY (line, place))';
 const WITH_LOCK = { where: { id: 1 }, lock: { mode: 'pessimistic_write' } } as const;
 
 const queryOn =
@@ -20,12 +21,16 @@ function defineEntities({ EntitySchema }: Library) {
   return [
     new EntitySchema({ name: 'accounts', columns: { id, balance: { type: 'int' } } }),
     new EntitySchema({ name: 'orders', columns: { id, owner: { type: 'int' }, state: { type: 'int', default: 7 } } }),
+    new EntitySchema({
+      name: 'seats',
+      columns: { line: { type: 'varchar', primary: true }, place: id, owner: { type: 'int' } },
+    }),
   ];
 }
 
 export function describeTypeOrm(load: () => Library, { hasLevelOption = true } = {}): void {
   describe.each(ENGINES)('on %s', (engine) => {
-    const bank = useBank(engine, { orders: ORDERS_DDL });
+    const bank = useBank(engine, { orders: ORDERS_DDL, seats: SEATS_DDL });
 
     async function open(isolation?: Level, options?: object): Promise<Subject & { source: TypeOrm.DataSource }> {
       const library = load();
@@ -105,6 +110,52 @@ export function describeTypeOrm(load: () => Library, { hasLevelOption = true } =
         });
         expect(await bank.query('SELECT id FROM orders ORDER BY id')).toEqual([{ id: 1 }, { id: 5 }, { id: 6 }]);
       });
+
+      it('saves a changed and a new entity together without locking that gap', async () => {
+        // With few rows, the server would scan and lock the whole table.
+        const rows = Array.from({ length: 200 }, (_, index) => `(${index + 10}, 0)`);
+        await bank.query(`INSERT INTO accounts VALUES ${rows.join(', ')}`);
+        await bank.query('ANALYZE TABLE accounts');
+
+        await afterLock(async (manager, account) => {
+          await manager.save('accounts', [
+            { ...account, balance: 100 },
+            { id: 500, balance: 5 },
+          ]);
+          await bank.query('INSERT INTO accounts VALUES (600, 6)');
+        });
+        const stored = await bank.query('SELECT balance FROM accounts WHERE id IN (1, 500, 600) ORDER BY id');
+        expect(stored).toEqual([{ balance: 100 }, { balance: 5 }, { balance: 6 }]);
+      });
+
+      it('saves entities with a composite key that equal those of the old snapshot', async () => {
+        const { run, query, source } = await start();
+        await bank.query("INSERT INTO seats VALUES ('a?', 1, 0), ('a?', 2, 0)");
+        const seats = [1, 2, 3].map((place) => ({ line: 'a?', place, owner: 0 }));
+        await run(async () => {
+          await readBeforeOtherSale(bank, query);
+          await bank.query('UPDATE seats SET owner = 7');
+          await source.transaction((manager) => manager.query(LOCK).then(() => manager.save('seats', seats)));
+        });
+        expect(await bank.query('SELECT * FROM seats ORDER BY place')).toEqual(seats);
+      });
+
+      it.each([';', ' -- The newest balance.'])(
+        'gives the newest rows to a subscriber of save() whose SQL ends with "%s"',
+        async (ending) => {
+          const { run, query, source } = await start();
+          let rows: unknown;
+          source.subscribers.push({
+            async beforeInsert({ manager }) {
+              rows = await manager.query(`SELECT balance FROM accounts WHERE id = 1${ending}`);
+            },
+          });
+          const order = (manager: TypeOrm.EntityManager) =>
+            manager.query(LOCK).then(() => manager.save('orders', { id: 5, owner: 1 }));
+          await run(() => readBeforeOtherSale(bank, query).then(() => source.transaction(order)));
+          expect(rows).toEqual([{ balance: 90 }]);
+        },
+      );
 
       it('gets the generated values of insert()', async () => {
         const { generatedMaps } = await afterLock((manager) => manager.insert('orders', { id: 2, owner: 1 }));
