@@ -14,7 +14,9 @@ import { LockUsageError } from '../contract/errors.js';
 
 /** Call this with a refusal that the calling code is about to get. Any other error is left alone. */
 export function toTaskRefusal<E>(error: E): E {
-  if (!(error instanceof LockUsageError) || !enclosingTransaction.getStore()) return error;
+  const transaction = enclosingTransaction.getStore();
+  if (!(error instanceof LockUsageError) || !transaction) return error;
+  transaction.noteRefusal();
   const message = `Nobody has handled the error of a task that a fenced transaction has started. ${error.message}`;
   return warnIfUnhandled(error, { id: 'fencing-call-failed', message });
 }

@@ -31,5 +31,7 @@ export async function watchLateQuery(reply: unknown, refusal: RegExp): Promise<u
 export function tolerateLateQuery(unit: UnitOfWork | undefined, error: unknown, refusal: RegExp): void {
   if (!unit || unit.acceptsParts || !(error instanceof Error)) return;
   const isRefused = refusal.test(error.message) || error.message.includes(READ_ONLY);
-  if (isRefused) warnIfUnhandled(error, { id: 'fencing-call-failed', message: MESSAGE });
+  if (!isRefused) return;
+  unit.noteRefusal();
+  warnIfUnhandled(error, { id: 'fencing-call-failed', message: MESSAGE });
 }

@@ -21,7 +21,9 @@ const MESSAGE =
 
 /** Call this with the client's error for a query whose transaction had already failed or ended. */
 export function toDoomedQueryError(error: unknown): unknown {
-  if (!enclosingTransaction.getStore()) return error;
+  const transaction = enclosingTransaction.getStore();
+  if (!transaction) return error;
+  transaction.noteRefusal();
   return warnIfUnhandled(error as Error, { id: 'fencing-call-failed', message: MESSAGE });
 }
 

@@ -214,7 +214,10 @@ export const EXCEPTIONS: readonly Exception[] = [
   },
   // The header of lib/fencing/transaction/scope/query-decision.ts
   {
-    rules: ['refuses the write of a leftover branch that sleeps first, also in a method that a timer has called'],
+    rules: [
+      'refuses the write of a leftover branch that sleeps first, also in a method that a timer has called',
+      'refuses the write of a leftover branch again when a timer retries it',
+    ],
     clients: /^TypeORM on/,
     instead: 'stores that write, which would not have joined with `joinRepositories: false`',
     async check(context) {

@@ -1,5 +1,6 @@
 // A timer that a failed method has started is new work, unlike a branch that the method has left running.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { defer, lastValueFrom, retry } from 'rxjs';
 import { Gate } from '../../gate.js';
 import { startTeller } from './batch.fixture.js';
 import { defineService } from './method.rules.js';
@@ -76,6 +77,22 @@ export async function leaveSleepingBranches({ client }: Context, service: Servic
   return (await Promise.allSettled(branches)).map(({ status }) => status);
 }
 
+/** Fails a `Promise.all()` whose other branch writes, and repeats a failed write in a timer. Returns the number of attempts. */
+async function leaveRetryingBranch({ client }: Context, service: Service): Promise<number> {
+  const failed = new Gate();
+  let attempts = 0;
+  let branch: Promise<unknown> | undefined;
+  const call = service.outer(() => {
+    const write = defer(() => failed.opened.then(() => (attempts++, writeAsService(client, 2))));
+    branch = lastValueFrom(write.pipe(retry({ count: 2, delay: 1 })));
+    return Promise.all([branch, decline()]);
+  });
+  await expect(call).rejects.toBe(DECLINED);
+  failed.open();
+  await Promise.allSettled([branch]);
+  return attempts;
+}
+
 export const TIMER_RULES = {
   'stores the rows of a buffer whose timer a failed method has started': async ({ client, database, start }) => {
     const service = await start(defineService());
@@ -101,6 +118,24 @@ export const TIMER_RULES = {
     buffer.add(3);
     await buffer.waitForFlush();
     expect(await context.database.balances()).toEqual([100, 0, 0]);
+  },
+
+  'stores the rows of a buffer whose timer a leftover branch has started': async ({ client, database, start }) => {
+    const service = await start(defineService());
+    const buffer = new WriteBuffer(client);
+    const failed = new Gate();
+    let branch: Promise<void> | undefined;
+    const call = service.outer(() => {
+      branch = failed.opened.then(() => buffer.add(2));
+      return Promise.all([branch, decline()]);
+    });
+    await expect(call).rejects.toBe(DECLINED);
+    failed.open();
+    await branch;
+
+    buffer.add(3);
+    await buffer.waitForFlush();
+    expect(await database.balances()).toEqual([100, 0, 0]);
   },
 
   'stores the write of a timer that fires as soon as the method has failed': async ({ client, database, start }) => {
@@ -131,5 +166,10 @@ export const TIMER_RULES = {
     const leave = () => leaveSleepingBranches(context, service);
     expect([await leave(), await callAfterRollback(service, leave)].flat()).toEqual(Array(4).fill('rejected'));
     expect(await context.database.balances()).toEqual(UNCHANGED);
+  },
+
+  'refuses the write of a leftover branch again when a timer retries it': async (context) => {
+    const attempts = await leaveRetryingBranch(context, await context.start(defineService()));
+    expect([attempts, await context.database.balances()]).toEqual([3, UNCHANGED]);
   },
 } satisfies Rules;
