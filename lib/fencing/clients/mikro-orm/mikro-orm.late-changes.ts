@@ -25,7 +25,7 @@ import {
   isNew,
 } from './mikro-orm.entity.js';
 import { isInsideFlush, reportOverlap } from './mikro-orm.overlap.js';
-import { type ChangeSet, getUnitOfWork, isDeletion, SCHEDULING_METHODS } from './mikro-orm.unit-of-work.js';
+import { type ChangeSet, getIntent, getUnitOfWork, isDeletion, SCHEDULING_METHODS } from './mikro-orm.unit-of-work.js';
 
 const ADVICE =
   'Do not create or remove entities, or change collections, in a Promise.all() whose branches flush or send queries. ' +
@@ -70,13 +70,6 @@ export function watchLateChanges(em: EntityOwner): void {
       return result;
     });
   }
-}
-
-/** Returns what the application has asked the next flush to do with the entity's row, apart from updating it. */
-function getIntent(em: EntityOwner, entity: Entity): 'insert' | 'delete' | 'nothing' {
-  const uow = getUnitOfWork(em);
-  if (uow.getRemoveStack().has(entity) || uow.getOrphanRemoveStack().has(entity)) return 'delete';
-  return isNew(entity) && uow.getPersistStack().has(entity) ? 'insert' : 'nothing';
 }
 
 function noteLateEntity(flush: PlannedFlush, entity: Entity): void {
