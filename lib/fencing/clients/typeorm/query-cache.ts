@@ -5,14 +5,7 @@ import { findTransactionScope } from './current-transaction.js';
 import { getDataSource } from './data-source.js';
 import { QueryMonitor } from './query.monitor.js';
 
-const TARGET = /^(?:INSERT INTO|UPDATE|DELETE FROM) ([^ (]+)/;
 const CACHE_METHODS = ['queryResultCache.getFromCache', 'queryResultCache.storeInCache'];
-
-/** Whether the SQL changes the table in which TypeORM stores the results of cached reads. */
-export function writesQueryCache(sql: string, { options: { cache }, driver }: DataSource): boolean {
-  const { tableName = 'query-result-cache' } = Object(cache) as { tableName?: string };
-  return TARGET.exec(sql)?.[1]?.endsWith(driver.escape(tableName)) === true;
-}
 
 export function checkCacheInternals(source: DataSource): void {
   const consequence = 'a transaction can read a stale result from the cache, or store one that is rolled back';

@@ -67,15 +67,15 @@ export function useApplication(open: () => Promise<Client>, isFenced = false) {
     get events() {
       return app.get(EventEmitter2);
     },
-    async restart(options: Partial<LockModuleOptions>): Promise<void> {
+    async restart(options: Partial<LockModuleOptions>, extra: Provider[] = []): Promise<void> {
       await app.close();
-      await start(options);
+      await start(options, extra);
     },
   };
 
-  async function start(options: Partial<LockModuleOptions> = {}): Promise<void> {
+  async function start(options: Partial<LockModuleOptions> = {}, extra: Provider[] = []): Promise<void> {
     const { provider } = context.client;
-    const providers: Provider[] = isFenced ? [Teller, FencedTeller] : [Teller];
+    const providers: Provider[] = isFenced ? [Teller, FencedTeller, ...extra] : [Teller, ...extra];
     if ('createQueryRunner' in provider) providers.push({ provide: DataSource, useValue: provider });
     else if (!isFenced) providers.push({ provide: 'prisma', useValue: provider });
 

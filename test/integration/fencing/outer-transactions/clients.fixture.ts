@@ -17,6 +17,8 @@ export interface Queries {
 }
 
 export interface Transaction extends Queries {
+  /** The manager or `tx` itself. */
+  readonly provider: object;
   /** The executor for `guard()`. */
   readonly execute: FenceExecutor;
   savepoint(work: (tx: Transaction) => Promise<unknown>): Promise<unknown>;
@@ -38,12 +40,16 @@ export function listTables(engine: Engine): Record<string, string> {
   const id = engine === 'postgres' ? 'int GENERATED ALWAYS AS IDENTITY' : 'int AUTO_INCREMENT';
   return {
     orders: 'CREATE TABLE orders (id int PRIMARY KEY, owner int DEFAULT 1)',
+    query_cache: `CREATE TABLE query_cache (
+      id ${id} PRIMARY KEY, identifier varchar(100), time bigint, duration int, query text, result text
+    )`,
     migrations: `CREATE TABLE migrations (id ${id} PRIMARY KEY, timestamp bigint, name varchar(100))`,
   };
 }
 
 export function toQueries(manager: TypeOrm.EntityManager): Transaction {
   return {
+    provider: manager,
     read: async (id) => (await manager.findOneByOrFail<{ id: number; balance: number }>('accounts', { id })).balance,
     write: (id, balance) => manager.save('accounts', { id, balance }),
     increment: (id) => manager.increment('accounts', { id }, 'balance', 1),
@@ -62,7 +68,8 @@ export async function openTypeOrm(typeorm: typeof TypeOrm, type: Engine, url: st
     new typeorm.EntitySchema({ name: 'orders', columns: { id, owner: { type: 'int', default: 1 } } }),
   ];
   const driver = type === 'postgres' ? {} : { connectorPackage: 'mysql2' };
-  const options = { type, url, entities, poolSize: POOL_SIZE, ...driver } as TypeOrm.DataSourceOptions;
+  const cache = { tableName: 'query_cache' };
+  const options = { type, url, entities, cache, poolSize: POOL_SIZE, ...driver } as TypeOrm.DataSourceOptions;
   const source = await new typeorm.DataSource(options).initialize();
 
   return {
@@ -92,6 +99,7 @@ export interface Prisma {
 
 function toPrismaQueries(prisma: Prisma): Transaction {
   return {
+    provider: prisma,
     read: async (id) => (await prisma.account.findUniqueOrThrow({ where: { id } })).balance,
     write: (id, balance) => prisma.account.update({ where: { id }, data: { balance } }),
     increment: (id) => prisma.account.update({ where: { id }, data: { balance: { increment: 1 } } }),

@@ -60,6 +60,10 @@ export function describeOuterTransactions(
         'a deposit that follows an increment in another table',
         (tx) => locked(() => tx.query('UPDATE orders SET owner = owner + 1').then(() => deposit(tx))),
       ],
+      [
+        'a deposit that follows a write with the words "for update"',
+        (tx) => locked(() => tx.query("DELETE FROM orders WHERE 'due for update' = ''").then(() => deposit(tx))),
+      ],
       ['a deposit whose holder then throws', (tx) => locked(() => deposit(tx).then(decline)).catch(String)],
     ])('%s', async (_, program) => {
       await expect(transaction(program)).rejects.toMatchObject(EARLY_RELEASE);
@@ -105,6 +109,9 @@ export function describeOuterTransactions(
     if (engine === 'postgres') {
       const lockInDatabase = (tx: Transaction) => tx.query('SELECT pg_advisory_xact_lock(1)::text');
       cases.push(['pg_advisory_xact_lock', (tx) => locked(() => lockInDatabase(tx).then(() => deposit(tx)))]);
+
+      const claim = (tx: Transaction) => tx.query(`UPDATE accounts SET balance = balance WHERE id IN (${LOCK_ROW})`);
+      cases.push(['FOR UPDATE in the subquery of a write', (tx) => locked(() => claim(tx).then(() => deposit(tx)))]);
     }
 
     it.each(cases)('%s', async (_, program) => {
@@ -194,6 +201,17 @@ export function describeOuterTransactions(
       expect(await bank.balances()).toEqual(UNCHANGED);
       await app.locks.once('seed', () => transaction(task));
       expect(await bank.balances()).toEqual([101, 100, 100]);
+    });
+
+    it('may write in the transaction that a test provides to its application', async () => {
+      const test: Program = async (tx) => {
+        await app.restart({}, [{ provide: 'client', useValue: tx.provider }]);
+        await app.locks.once('seed', () => deposit(tx));
+        expect(await tx.read(1)).toBe(101);
+        throw DECLINED;
+      };
+      await expect(transaction(test)).rejects.toBe(DECLINED);
+      expect([await bank.balances(), warnings]).toEqual([UNCHANGED, []]);
     });
 
     it('may read in an older transaction, and write outside it', async () => {

@@ -16,18 +16,24 @@ export function describeTypeOrm(engine: Engine, bank: ReturnType<typeof useBank>
     describeOuterTransactions(engine, bank, open);
   });
   describe('TypeORM', () => {
-    describeRunners(bank, open);
+    describeRunners(engine, bank, open);
   });
   describeRefusedCalls(bank, open);
 }
 
-function describeRunners(bank: ReturnType<typeof useBank>, open: Parameters<typeof useApplication>[0]): void {
+function describeRunners(
+  engine: Engine,
+  bank: ReturnType<typeof useBank>,
+  open: Parameters<typeof useApplication>[0],
+): void {
   const app = useApplication(open);
   const warnings = captureWarnings();
   const locked = (work: () => Promise<unknown>) => app.locks.using('account', work);
   let source: TypeOrm.DataSource;
   let runner: TypeOrm.QueryRunner;
   const depositOnRunner = () => deposit(toQueries(runner.manager));
+  // Unlike save(), this begins no transaction of its own.
+  const incrementOnRunner = () => toQueries(runner.manager).increment(1);
 
   beforeEach(() => {
     source = app.client.provider as TypeOrm.DataSource;
@@ -51,10 +57,10 @@ function describeRunners(bank: ReturnType<typeof useBank>, open: Parameters<type
     expect(await bank.balances()).toEqual([101, 100, 100]);
   });
 
-  it('refuses a COMMIT in raw SQL', async () => {
+  it.each(engine === 'postgres' ? ['commit;', 'END'] : ['commit;'])('refuses `%s` in raw SQL', async (commit) => {
     await runner.query('begin');
     await locked(() => runner.query('select * from accounts').then(() => runner.query('delete from accounts')));
-    await expect(runner.query('commit;')).rejects.toMatchObject(EARLY_RELEASE);
+    await expect(runner.query(commit)).rejects.toMatchObject(EARLY_RELEASE);
     expect(await bank.balances()).toEqual(UNCHANGED);
   });
 
@@ -73,11 +79,26 @@ function describeRunners(bank: ReturnType<typeof useBank>, open: Parameters<type
     await expect(app.client.transaction((tx) => locked(() => tx.append(1)))).rejects.toMatchObject(EARLY_RELEASE);
   });
 
-  it('does not count the read of insert()', async () => {
-    await source.transaction((manager) =>
-      locked(() => manager.insert('orders', { id: 1 }).then(() => manager.insert('orders', { id: 2 }))),
-    );
+  it.each<[string, (manager: TypeOrm.EntityManager, id: number) => Promise<unknown>]>([
+    ['insert()', (manager, id) => manager.insert('orders', { id })],
+    ['upsert()', (manager, id) => manager.upsert('orders', { id }, ['id'])],
+    ['a query builder', (manager, id) => manager.createQueryBuilder().insert().into('orders').values({ id }).execute()],
+  ])('does not count the read after an INSERT by %s', async (_, insert) => {
+    await source.transaction((manager) => locked(() => insert(manager, 1).then(() => insert(manager, 2))));
     expect(await bank.query('SELECT id FROM orders')).toHaveLength(2);
+  });
+
+  it('does not count the read of remove()', async () => {
+    await source.transaction((manager) => locked(() => manager.remove('accounts', { id: 3 })));
+    expect(await bank.balances()).toEqual([100, 100]);
+  });
+
+  it.each(['using', 'once'] as const)('does not count the write of a cached read under %s()', async (method) => {
+    await source.transaction((manager) => {
+      const count = () => manager.count('accounts', { cache: true });
+      return method === 'once' ? app.locks.once('count', count) : locked(count);
+    });
+    expect([(await bank.query('SELECT id FROM query_cache')).length, warnings]).toEqual([1, []]);
   });
 
   it('allows COMMIT under the lock', async () => {
@@ -86,9 +107,18 @@ function describeRunners(bank: ReturnType<typeof useBank>, open: Parameters<type
     expect([await bank.balances(), warnings]).toEqual([[101, 100, 100], []]);
   });
 
+  if (engine === 'postgres') {
+    it('allows once() after ABORT', async () => {
+      await runner.query('BEGIN');
+      await runner.query('ABORT');
+      await app.locks.once('seed', incrementOnRunner);
+      expect([await bank.balances(), warnings]).toEqual([[101, 100, 100], []]);
+    });
+  }
+
   it("allows once() after a runner's transaction has ended", async () => {
     await runner.manager.transaction(depositOnRunner);
-    await app.locks.once('seed', depositOnRunner);
+    await app.locks.once('seed', incrementOnRunner);
     expect([await bank.balances(), warnings]).toEqual([[102, 100, 100], []]);
   });
 

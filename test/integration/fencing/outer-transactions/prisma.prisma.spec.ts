@@ -1,7 +1,8 @@
 import { prismaTransactions } from 'nestjs-locked/fencing';
 import { useBank } from '../../../support/fencing/bank.fixture.js';
+import { deposit, useApplication } from './application.fixture.js';
 import { listTables, openPrisma, type Prisma } from './clients.fixture.js';
-import { describeOuterTransactions } from './describe-outer-transactions.js';
+import { describeOuterTransactions, LOST_TASK } from './describe-outer-transactions.js';
 import { describeRefusedCalls } from './describe-refused-calls.js';
 
 function extendAndRegister(prisma: Prisma): Prisma {
@@ -24,6 +25,23 @@ describe.each(['postgres', 'mariadb'] as const)('on %s', (engine) => {
   if (engine === 'postgres') {
     describe('Prisma 6', () => {
       describeOuterTransactions(engine, bank, () => openPrisma('prisma-6', bank.url), { hasSavepoints: false });
+    });
+
+    // This imitates SQLite: only the name of the provider differs, and the database is PostgreSQL.
+    describe('a client for SQLite, which runs one writer at a time', () => {
+      const app = useApplication(() =>
+        openPrisma('prisma', bank.url, (prisma) => Object.assign(prisma, { _activeProvider: 'sqlite' })),
+      );
+
+      it('commits a deposit under a lock', async () => {
+        await app.client.transaction((tx) => app.teller.locked(() => deposit(tx)));
+        expect(await bank.balances()).toEqual([101, 100, 100]);
+      });
+
+      it('refuses the write of once()', async () => {
+        const call = app.client.transaction((tx) => app.locks.once('seed', () => deposit(tx)));
+        await expect(call).rejects.toMatchObject(LOST_TASK);
+      });
     });
 
     describe('an extended and registered client', () => {
