@@ -330,8 +330,12 @@ describe('resumeJob() with the pause that its caller has seen', () => {
     return (await operator.jobStatus('settle')).paused;
   }
 
-  it('ends that pause', async () => {
+  it.each([
+    ['whole milliseconds', 0],
+    ['fractions of a millisecond', 0.5],
+  ])("ends that pause if the backend's clock has %s", async (_, fractionMs) => {
     await startProcess();
+    await fixture.clock.advance(fractionMs);
 
     await expect(operator.resumeJob('settle', { pause: await pauseAndRead() })).resolves.toBe(true);
     expect((await operator.jobStatus('settle')).paused).toBeUndefined();
