@@ -25,10 +25,17 @@ describe('a placeholder in a key that is built in code', () => {
     ['list', (key) => locker.using(['plain', key], () => undefined)],
     ['acquire', (key) => locker.acquire(key).then((lease) => lease.release())],
     ['tryAcquire', (key) => locker.tryAcquire(key).then((lease) => lease?.release())],
-    ['once', (key) => locker.once(key, () => undefined)],
-    ['claim', (key) => locker.claim(key, { owner: 'ann', ttl: '1m' })],
   ])('warns in %s', async (name, call) => {
     await call(`${name}:<id>`);
+    expect(warnings).toEqual([WARNING]);
+  });
+
+  it.each<[string, (key: string) => Promise<unknown>]>([
+    ['once', (key) => locker.once(key, () => undefined)],
+    ['claim', (key) => locker.claim(key, { owner: 'ann', ttl: '1m' })],
+  ])('is refused in %s, and only warns as a piece of a part', async (name, call) => {
+    await expect(call(`${name}:<id>`)).rejects.toThrow('key-record-missing-value');
+    await call(`${name}-<id>`);
     expect(warnings).toEqual([WARNING]);
   });
 
