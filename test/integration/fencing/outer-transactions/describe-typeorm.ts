@@ -137,6 +137,23 @@ function describeRunners(
     expect([await bank.balances(), warnings]).toEqual([UNCHANGED, []]);
   });
 
+  it.each(['all', 'each'] as const)(
+    'runs and reverts a migration that takes a lock, in mode %s',
+    async (transaction) => {
+      const up = ({ manager }: TypeOrm.QueryRunner) => locked(() => deposit(toQueries(manager)));
+      source.migrations.push({ name: 'Seed1700000000000', up, down: up });
+      await source.runMigrations({ transaction });
+      await source.undoLastMigration({ transaction });
+      expect([await bank.balances(), warnings]).toEqual([[102, 100, 100], []]);
+    },
+  );
+
+  it("checks a runner's next transaction after its migration", async () => {
+    await runner.beforeMigration();
+    await runner.manager.transaction(() => locked(depositOnRunner));
+    await expect(runner.manager.transaction(() => locked(depositOnRunner))).rejects.toMatchObject(EARLY_RELEASE);
+  });
+
   it.each(['using', 'once'] as const)('runs migrations under %s()', async (method) => {
     const up = ({ manager }: TypeOrm.QueryRunner) => deposit(toQueries(manager));
     source.migrations.push({ name: 'Seed1700000000000', up, down: up });
