@@ -24,7 +24,7 @@ const NESTJS_SPECS = [
 
 /** The specs that run for each result of `listClients()`. */
 const CLIENT_SPECS = [
-  'fencing/clients/(added-trips|event-listeners|late-tasks|mysql-session|outside-writes.slow|replaced-transaction|transaction-end)',
+  'fencing/clients/(added-trips|event-listeners|event-publishers|late-tasks|mysql-session|outside-writes.slow|replaced-transaction|transaction-end)',
   'fencing/clients/nestjs-cls/handlers',
   'fencing/failed-login',
   'test/faults/fencing/(closed-before-rollback|idle-turns|paused-transfer|registered-client-limits|pools/mysql2-rules)',
@@ -117,8 +117,8 @@ export const VERSIONS = {
     needs: ['tools/clients'],
     node: 24,
     specs: ['test/.*/fencing/.*mikro-orm', ...CLIENT_SPECS],
-    // Each test of idle-turns has all clients.
-    tests: 'MikroORM|joined methods that take turns',
+    // Each test of idle-turns, and one of event-publishers, has all clients.
+    tests: 'MikroORM|joined methods that take turns|in the transaction of every client',
   },
   'mikro-orm-7.1': {
     title: 'MikroORM 7.1',
