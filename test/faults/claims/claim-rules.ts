@@ -99,7 +99,8 @@ export function describeClaimRules(open: () => Promise<LockBackend>): void {
   it('stores unusual keys and owners unchanged, and reads many claims in order', async () => {
     const owners = ['é'.repeat(128), `'; DROP TABLE x; -- "\\ %20`, ' ', '\uFEFF\u202E💩'];
     allowWarnings(/looks like a template/);
-    const allowedKeys = EDGE_CASE_KEYS.filter((item) => !/undefined|\[object Object\]/.test(item));
+    const missingValues = ['undefined', 'NaN', '<id>', '${id}'];
+    const allowedKeys = EDGE_CASE_KEYS.filter((item) => !missingValues.includes(item));
     const keys = [...allowedKeys, `${'k'.repeat(511)}a`, `${'k'.repeat(511)}b`];
     const expected = keys.map((item, i) => ({ key: item, owner: owners[i % owners.length]! }));
     for (const item of expected) await first.claim(item.key, { owner: item.owner, ttl });
