@@ -4,6 +4,8 @@ import { LockOperations } from '../../../lib/backends/redis/protocol/lock.operat
 import { QuorumFixture } from '../../support/fixtures/quorum.fixture.js';
 
 const MINUTE_MS = 60_000;
+/** Each of the five restarts without data pauses new locks for 10 s. */
+const TIMEOUT_MS = 5 * 10_000 + 30_000;
 
 /** Tokens grow because any two majorities share a server, and every grant stores its last token on a majority. */
 describe('quorum tokens across changing majorities', () => {
@@ -18,6 +20,7 @@ describe('quorum tokens across changing majorities', () => {
   it.each(['kept', 'lost'] as const)(
     'grow while each server in turn restarts with its data %s, with clocks minutes apart',
     async (data) => {
+      const startedAt = Date.now();
       const client = fixture.client();
       await client.ping();
       await fixture.setClockAhead(1, 10 * MINUTE_MS);
@@ -40,8 +43,9 @@ describe('quorum tokens across changing majorities', () => {
       const last = await fixture.acquireEventually(client);
       tokens.push(last.first);
       expect(tokens).toEqual([...new Set(tokens)].sort((a, b) => (a < b ? -1 : 1)));
-      expect(tokens[0]).toBeGreaterThan(BigInt((Date.now() + 9 * MINUTE_MS) * 1000));
+      expect(tokens[0]).toBeGreaterThan(BigInt((startedAt + 9 * MINUTE_MS) * 1000));
     },
+    TIMEOUT_MS,
   );
 
   it('are returned if unused, but never reused', async () => {
