@@ -81,7 +81,9 @@ module.exports = {
       allowOnly(`core-${layer}-imports-only-lower-layers`, `${CORE}${layer}/`, [
         `${CORE}(${CORE_LAYERS.slice(0, index + 1).join('|')})/`,
         // Operators read the stored formats of jobs. See "Source layout" in docs/internals/architecture.md.
-        ...(layer === 'operations' ? [`${CORE}recipes/once/job[-.](record|status|facts\\.repository)\\.ts$`] : []),
+        ...(layer === 'operations'
+          ? [`${CORE}recipes/jobs/records/job[-.](record|status|facts\\.repository)\\.ts$`]
+          : []),
         ...npm('ms'),
       ]),
     ),

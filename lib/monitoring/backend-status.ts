@@ -1,7 +1,7 @@
 import { getProbe, type LockerProbe } from '../core/locker-probe.js';
 import type { Locker } from '../core/locker.js';
-import type { JobStatus } from '../core/recipes/once/job.status.js';
-import { readJobStatus } from '../core/recipes/once/read-job-status.js';
+import type { JobStatus } from '../core/recipes/jobs/records/job.status.js';
+import { readJobStatus } from '../core/recipes/jobs/records/read-job-status.js';
 import { mapConcurrently } from '../core/util/map-concurrently.js';
 import { withTimeout } from '../core/time/watchdog.js';
 

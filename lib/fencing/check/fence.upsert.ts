@@ -8,7 +8,7 @@
 // With a pool or TypeORM, BEGIN shares a message with the check, which on MariaDB is a compound statement. The callback
 // starts only after the reply to that message, and the lock is released only after the reply to COMMIT.
 
-import { isTickFence } from '../../core/recipes/once/tick-fence.js';
+import { isTickFence } from '../../core/recipes/jobs/runs/tick-fence.js';
 import type { FencingToken } from './fencing-token.js';
 import { createBackendMismatchError } from './raise-fences.js';
 import { toHex } from './statement.js';

@@ -12,7 +12,7 @@ import type { LockEvent } from '../../core/diagnostics/channel.js';
 import { getProbe } from '../../core/locker-probe.js';
 import type { CallObserver, RunOutcome } from '../../core/diagnostics/observed-call.js';
 import type { Locker } from '../../core/locker.js';
-import type { JobStatus } from '../../core/recipes/once/job.status.js';
+import type { JobStatus } from '../../core/recipes/jobs/records/job.status.js';
 import { getBacklog, getLocalBacklog } from '../../nest/messages/backlog.js';
 import { BackendStatus } from '../backend-status.js';
 import { isRoutineRefusal, type LockLabels, toLockLabels } from '../labels.js';

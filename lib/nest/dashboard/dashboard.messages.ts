@@ -1,7 +1,7 @@
 /* The JSON that the controller and the page exchange. It is not a public API: both sides ship together. */
 
 import type { Gap, HolderInfo, JobInfo, LockInfo, RevokeResult } from '../../core/operations/lock-info.js';
-import type { JobPause } from '../../core/recipes/once/job.status.js';
+import type { JobPause } from '../../core/recipes/jobs/records/job.status.js';
 
 /** The type of a value after `JSON.stringify()` and `JSON.parse()`. */
 export type Json<T> = T extends Date ? string : T extends object ? { readonly [K in keyof T]: Json<T[K]> } : T;

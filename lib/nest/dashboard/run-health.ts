@@ -2,7 +2,7 @@
 
 import type { Locker } from '../../core/locker.js';
 import type { JobInfo, LockInfo } from '../../core/operations/lock-info.js';
-import { parseJobRecord } from '../../core/recipes/once/job-record.js';
+import { parseJobRecord } from '../../core/recipes/jobs/records/job-record.js';
 import { systemClock } from '../../core/time/clock.js';
 import type { RunHealth } from './dashboard.messages.js';
 

@@ -12,7 +12,7 @@
  * Times are in ms since the epoch. A local time is such a time plus the zone's offset, and has `local` in its name.
  */
 
-import type { Schedule } from '../../core/recipes/once/schedule.js';
+import type { Schedule } from '../../core/recipes/jobs/schedule/schedule.js';
 import { listsTimesOfDay, parseCronExpression } from './cron.expression.js';
 import { type CronFields, DAY_MS, findMatch, HOUR_MS, MAX_SEARCH_MS, SECOND_MS } from './cron.fields.js';
 import { describeMachineZone } from './machine-zone.js';

@@ -1,4 +1,4 @@
-import type { Schedule } from '../../core/recipes/once/schedule.js';
+import type { Schedule } from '../../core/recipes/jobs/schedule/schedule.js';
 import { type ClockTimer, systemClock } from '../../core/time/clock.js';
 
 /** A timer measures monotonic time. Waking up regularly keeps it in step with a wall clock that is adjusted. */

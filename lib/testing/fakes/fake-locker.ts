@@ -8,8 +8,8 @@ import type { CallOptions, JobOptions, Settings, Taken } from '../../core/contra
 import { handleRefusal } from '../../core/call/call-outcome.js';
 import { getProbe, type LockerProbe, setProbe } from '../../core/locker-probe.js';
 import { prepareSettings } from '../../core/prepared-calls.js';
-import type { Job } from '../../core/recipes/once/job.js';
-import type { Schedule } from '../../core/recipes/once/schedule.js';
+import type { Job } from '../../core/recipes/jobs/job.js';
+import type { Schedule } from '../../core/recipes/jobs/schedule/schedule.js';
 import { ignorePresets } from '../../nest/metadata/preset.table.js';
 import { allowDirectCalls } from '../../nest/schedule/direct-calls.js';
 import { EndlessWaits } from './endless-waits.js';

@@ -1,7 +1,7 @@
 import { MAX_LEASE_MS } from '../../core/contract/deadline.js';
 import { LockBusyError, type LockError } from '../../core/contract/errors.js';
 import { prepare } from '../../core/contract/prepare.js';
-import type { Job } from '../../core/recipes/once/job.js';
+import type { Job } from '../../core/recipes/jobs/job.js';
 import { addInterceptor } from '../../core/util/intercept.js';
 import type { FakeKeys } from './fake-keys.js';
 

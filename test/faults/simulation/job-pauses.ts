@@ -2,7 +2,7 @@
 import { isLockError, type Lease, systemClock } from '../../../lib/core/index.js';
 import type { HeldLease } from '../../../lib/core/lease/held-lease.js';
 import { getJobFactsKey } from '../../../lib/core/contract/derived-key.js';
-import { getActivePause, type JobFacts, parseJobFacts } from '../../../lib/core/recipes/once/job-facts.js';
+import { getActivePause, type JobFacts, parseJobFacts } from '../../../lib/core/recipes/jobs/records/job-facts.js';
 import type { Checker } from './checker.js';
 import type { Fleet, Process } from './fleet.js';
 import type { Workload } from './workload.js';

@@ -1,6 +1,6 @@
 /* A job with `maxHold`, whose runs hang, finish late, throw late or stop at their signal, and which operators pause. */
 import { currentTick, every, isLockError, type Lease, systemClock } from '../../../lib/core/index.js';
-import { type JobRecord, parseJobRecord } from '../../../lib/core/recipes/once/job-record.js';
+import { type JobRecord, parseJobRecord } from '../../../lib/core/recipes/jobs/records/job-record.js';
 import type { Checker, Claim } from './checker.js';
 import type { Fleet, Process } from './fleet.js';
 import { JobPauses } from './job-pauses.js';

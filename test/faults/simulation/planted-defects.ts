@@ -5,10 +5,10 @@ import { CompareAndSwapMarks } from '../../../lib/backends/compare-and-swap/comp
 import { LockState } from '../../../lib/backends/compare-and-swap/lock.state.js';
 import { HeldLease } from '../../../lib/core/lease/held-lease.js';
 import { HoldMonitor } from '../../../lib/core/lease/hold-monitor.js';
-import { JobFactsRepository } from '../../../lib/core/recipes/once/job-facts.repository.js';
-import type { JobRecord } from '../../../lib/core/recipes/once/job-record.js';
-import { JobRecordRepository } from '../../../lib/core/recipes/once/job-record.repository.js';
-import { OpenRuns } from '../../../lib/core/recipes/once/open-runs.js';
+import { JobFactsRepository } from '../../../lib/core/recipes/jobs/records/job-facts.repository.js';
+import type { JobRecord } from '../../../lib/core/recipes/jobs/records/job-record.js';
+import { JobRecordRepository } from '../../../lib/core/recipes/jobs/records/job-record.repository.js';
+import { OpenRuns } from '../../../lib/core/recipes/jobs/ticks/open-runs.js';
 
 /** Alters what a run writes if another run has changed the job record. */
 function alterMerges(alter: (merged: JobRecord | undefined) => JobRecord | undefined): void {

@@ -1,5 +1,5 @@
 import { jest } from '@jest/globals';
-import { every } from '../../../lib/core/recipes/once/schedule.js';
+import { every } from '../../../lib/core/recipes/jobs/schedule/schedule.js';
 import type { Locker } from '../../../lib/core/index.js';
 import { CliProcess, runCli, installPython } from '../../support/cli/cli-process.js';
 import { Lockers } from '../../support/cli/lockers.js';

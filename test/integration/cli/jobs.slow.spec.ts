@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import { jest } from '@jest/globals';
 import { JOB_REVISION_KEY } from '../../../lib/core/operations/record-keys.js';
-import { every } from '../../../lib/core/recipes/once/schedule.js';
+import { every } from '../../../lib/core/recipes/jobs/schedule/schedule.js';
 import { CliProcess, installPython, runCli } from '../../support/cli/cli-process.js';
 import { Lockers } from '../../support/cli/lockers.js';
 import { Child } from '../../support/processes/child.js';

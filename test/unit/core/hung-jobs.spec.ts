@@ -7,8 +7,8 @@ import {
   type RunEvent,
   type TickEvent,
 } from '../../../lib/core/index.js';
-import type { JobWork } from '../../../lib/core/recipes/once/pending-ticks.js';
-import { parseJobRecord } from '../../../lib/core/recipes/once/job-record.js';
+import type { JobWork } from '../../../lib/core/recipes/jobs/ticks/pending-ticks.js';
+import { parseJobRecord } from '../../../lib/core/recipes/jobs/records/job-record.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
 import { delayRequest, fails, type FaultyBackend, never } from '../../support/core/faulty-backend.js';
 import { Fixture, gate, watch } from '../../support/core/fixture.js';

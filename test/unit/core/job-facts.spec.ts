@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import { every, type JobOptions, type JobWork, type Locker } from '../../../lib/core/index.js';
 import { MAX_MARK_LENGTH } from '../../../lib/core/contract/marks.js';
 import { getJobFactsKey } from '../../../lib/core/contract/derived-key.js';
-import { addStart, parseJobFacts, serializeJobFacts } from '../../../lib/core/recipes/once/job-facts.js';
+import { addStart, parseJobFacts, serializeJobFacts } from '../../../lib/core/recipes/jobs/records/job-facts.js';
 import { never, pause } from '../../support/core/faulty-backend.js';
 import { Fixture, watch } from '../../support/core/fixture.js';
 

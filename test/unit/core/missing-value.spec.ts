@@ -1,5 +1,5 @@
 import { formatKey, type Locker, LockKeyError } from '../../../lib/core/index.js';
-import { every } from '../../../lib/core/recipes/once/schedule.js';
+import { every } from '../../../lib/core/recipes/jobs/schedule/schedule.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
 import { FakeCache } from '../../support/core/fake-cache.js';
 import { failure, Fixture } from '../../support/core/fixture.js';

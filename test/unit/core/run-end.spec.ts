@@ -1,4 +1,4 @@
-import { decideRunEnd, type RunEnd, type RunFacts } from '../../../lib/core/recipes/once/run-end.js';
+import { decideRunEnd, type RunEnd, type RunFacts } from '../../../lib/core/recipes/jobs/runs/run-end.js';
 
 const NO_FACTS: RunFacts = {
   hasThrown: false,

@@ -1,5 +1,5 @@
 import { every, type Locker } from '../../../lib/core/index.js';
-import { parseJobRecord } from '../../../lib/core/recipes/once/job-record.js';
+import { parseJobRecord } from '../../../lib/core/recipes/jobs/records/job-record.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
 import { delayRequest, fails, pause } from '../../support/core/faulty-backend.js';
 import { Fixture, watch } from '../../support/core/fixture.js';

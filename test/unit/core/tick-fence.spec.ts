@@ -1,4 +1,4 @@
-import { createTickFences, isTickCommitted } from '../../../lib/core/recipes/once/tick-fence.js';
+import { createTickFences, isTickCommitted } from '../../../lib/core/recipes/jobs/runs/tick-fence.js';
 import { StaleTokenError } from '../../../lib/core/index.js';
 
 describe('the tick fence of a job', () => {

@@ -5,7 +5,7 @@ import { bindLocks, provideFakeLocks } from 'nestjs-locked/testing';
 import { redis, redisQuorum } from '../../../lib/backends/redis/index.js';
 import { zookeeper } from '../../../lib/backends/zookeeper/index.js';
 import { type LockBackend, Locker } from '../../../lib/core/index.js';
-import { every } from '../../../lib/core/recipes/once/schedule.js';
+import { every } from '../../../lib/core/recipes/jobs/schedule/schedule.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
 import { FakeCache } from '../../support/core/fake-cache.js';

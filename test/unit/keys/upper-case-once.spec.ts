@@ -1,7 +1,7 @@
 import { jest } from '@jest/globals';
 import { currentLease, type Locker } from '../../../lib/core/index.js';
 import { runAsSeparateCaller } from '../../../lib/core/lease/lease-scope.js';
-import { every } from '../../../lib/core/recipes/once/schedule.js';
+import { every } from '../../../lib/core/recipes/jobs/schedule/schedule.js';
 import { setSharingOption } from '../../../lib/core/backend/sharing-option.js';
 import { provideFakeLocks } from '../../../lib/testing/index.js';
 import { allowWarnings } from '../../support/allow-warnings.js';

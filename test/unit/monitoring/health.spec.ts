@@ -5,7 +5,7 @@ import { Test, type TestingModule } from '@nestjs/testing';
 import { LockModule, memory } from 'nestjs-locked';
 import { LockHealthIndicator } from 'nestjs-locked/terminus';
 import { setReadOnlyCheck } from '../../../lib/core/backend/read-only-check.js';
-import { every } from '../../../lib/core/recipes/once/schedule.js';
+import { every } from '../../../lib/core/recipes/jobs/schedule/schedule.js';
 import { blackhole, fails } from '../../support/core/faulty-backend.js';
 import { failure, Fixture, watch } from '../../support/core/fixture.js';
 import { DEGRADED } from '../../support/nestjs-version.js';

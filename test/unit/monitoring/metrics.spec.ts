@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { Registry } from 'prom-client';
 import { registerLockMetrics } from 'nestjs-locked/prom-client';
-import { every } from '../../../lib/core/recipes/once/schedule.js';
+import { every } from '../../../lib/core/recipes/jobs/schedule/schedule.js';
 import { JOB_REVISION_KEY } from '../../../lib/core/operations/record-keys.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
 import { FakeCache } from '../../support/core/fake-cache.js';

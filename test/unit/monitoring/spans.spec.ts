@@ -3,7 +3,7 @@ import { SpanStatusCode } from '@opentelemetry/api';
 import { NodeTracerProvider, type SpanProcessor } from '@opentelemetry/sdk-trace-node';
 import { currentLease, lockChannels, type Locker } from 'nestjs-locked/core';
 import { instrumentLocks } from 'nestjs-locked/opentelemetry';
-import { every } from '../../../lib/core/recipes/once/schedule.js';
+import { every } from '../../../lib/core/recipes/jobs/schedule/schedule.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
 import { FakeCache } from '../../support/core/fake-cache.js';
 import { blackhole } from '../../support/core/faulty-backend.js';

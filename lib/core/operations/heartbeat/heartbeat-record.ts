@@ -7,7 +7,16 @@ import { isObject } from '../../util/is-object.js';
 import type { LockMode } from '../../contract/backend.js';
 import type { LockRole } from '../../contract/options.js';
 import { parseVersionedJson, toAsciiJson } from '../../util/record-text.js';
-import { type Fields, hasFields, isCount, isNumber, isText, isToken, listOf, optional } from './field-checks.js';
+import {
+  type Fields,
+  hasFields,
+  isCount,
+  isNumber,
+  isText,
+  isToken,
+  listOf,
+  optional,
+} from '../../util/field-checks.js';
 
 /** A Locker writes a heartbeat at this interval, and reports the leases and waits that are at least this old. */
 export const HEARTBEAT_INTERVAL_MS = 1_000;

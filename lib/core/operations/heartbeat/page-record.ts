@@ -6,7 +6,7 @@
 import { createHash } from 'node:crypto';
 import { ignoreErrors } from '../../util/ignore-errors.js';
 import { parseVersionedJson, toAsciiJson } from '../../util/record-text.js';
-import { type Fields, hasFields, isCount, isText, listOf } from './field-checks.js';
+import { type Fields, hasFields, isCount, isText, listOf } from '../../util/field-checks.js';
 import { type Entry, getEntryId, isEntry } from './heartbeat-record.js';
 
 /** The length of a page without its items. */

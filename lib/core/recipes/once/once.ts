@@ -18,12 +18,12 @@ import { toStoreKey } from '../../contract/key.js';
 import type { Settings } from '../../contract/options.js';
 import type { HeldLease } from '../../lease/held-lease.js';
 import type { Lease } from '../../lease/lease.js';
-import { runCallback } from './job-callback.js';
-import type { JobRecord, SettledRecord } from './job-record.js';
-import { type JobRecordSnapshot, JobRecordRepository } from './job-record.repository.js';
-import { recordEndWithoutStart } from './lost-start.js';
+import { runCallback } from '../jobs/runs/job-callback.js';
+import type { JobRecord, SettledRecord } from '../jobs/records/job-record.js';
+import { type JobRecordSnapshot, JobRecordRepository } from '../jobs/records/job-record.repository.js';
+import { recordEndWithoutStart } from '../jobs/runs/lost-start.js';
 import type { OnceKeys } from './once-keys.js';
-import { createLostError, executeRun, type RecordedRun, releaseUnlessStarted } from './recorded-run.js';
+import { createLostError, executeRun, type RecordedRun, releaseUnlessStarted } from '../jobs/runs/recorded-run.js';
 
 /** The time to live of the record of an unfinished run, so that abandoned keys do not accumulate. */
 const UNFINISHED_RECORD_TTL_MS = 30 * 24 * 60 * 60 * 1000;

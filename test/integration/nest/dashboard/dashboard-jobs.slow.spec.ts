@@ -6,7 +6,7 @@ import { Logger } from '@nestjs/common';
 import request from 'supertest';
 import { LockBackendError, Locker, memory } from 'nestjs-locked';
 import { every } from 'nestjs-locked/core';
-import { type JobRecord, serializeJobRecord } from '../../../../lib/core/recipes/once/job-record.js';
+import { type JobRecord, serializeJobRecord } from '../../../../lib/core/recipes/jobs/records/job-record.js';
 import type { DashboardState } from '../../../../lib/nest/dashboard/dashboard.messages.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
 import { closeDashboards, startDashboard } from './dashboard.fixture.js';

@@ -2,7 +2,7 @@ import { Module, VersioningType } from '@nestjs/common';
 import { Interval, ScheduleModule } from '@nestjs/schedule';
 import { detached, Locked, Locker, LockModule, memory } from 'nestjs-locked';
 import { LockDashboardModule } from 'nestjs-locked/dashboard';
-import { serializeJobRecord } from '../../../../lib/core/recipes/once/job-record.js';
+import { serializeJobRecord } from '../../../../lib/core/recipes/jobs/records/job-record.js';
 import { allowWarnings } from '../../../support/allow-warnings.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
 import { ALLOW_ALL, PLATFORMS, startDashboard } from './dashboard.fixture.js';

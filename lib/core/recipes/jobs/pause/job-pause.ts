@@ -1,0 +1,78 @@
+/* Implements `pauseJob()` and `resumeJob()`. A pause is one of the job's facts, which every run reads under the job's lock. */
+
+import { LockUsageError } from '../../../contract/errors.js';
+import type { LockerContext } from '../../../lease/context.js';
+import type { Resumption } from '../../../operations/operations.options.js';
+import { getActivePause, getLastResumeTime, type JobFacts, type Pause } from '../records/job-facts.js';
+import type { JobKeeper } from '../recovery/job-keeper.js';
+import { JobRecordRepository } from '../records/job-record.repository.js';
+import { settleSkippedTicks } from './skipped-ticks.js';
+
+/** @returns whether the job was not paused yet */
+export async function pauseJob(keeper: JobKeeper, key: string, reason: string): Promise<boolean> {
+  const repository = keeper.getFacts(key);
+  const { previous } = await repository.update((facts, now) => {
+    // The start identifies a pause, so it comes after the last resumption even within one millisecond.
+    const since = getActivePause(facts)?.since ?? Math.max(now, getLastResumeTime(facts) + 1);
+    return { ...facts, pause: { since, reason } };
+  });
+
+  await keeper.announce(key, repository);
+  return getActivePause(previous) === undefined;
+}
+
+/**
+ * @param assertKnown is called before anything is stored for a job that is not paused
+ * @returns whether this call has ended a pause
+ */
+export async function resumeJob(
+  context: LockerContext,
+  keeper: JobKeeper,
+  key: string,
+  resumption: Resumption,
+  assertKnown: () => Promise<void>,
+): Promise<boolean> {
+  const repository = keeper.getFacts(key);
+  if (!getActivePause((await repository.refresh()).facts)) await assertKnown();
+
+  const { previous, facts } = await repository.update((stored, now) => addResumption(stored, resumption, now));
+  const hasEndedPause = findPauseToEnd(previous, resumption.seen) !== undefined;
+  if (!hasEndedPause) return false;
+
+  await keeper.announce(key, repository);
+  if (resumption.skip) await settleSkippedTicks(new JobRecordRepository(context, key), facts);
+  return true;
+}
+
+function addResumption(facts: JobFacts, { skip, seen }: Resumption, now: number): JobFacts | undefined {
+  const pause = findPauseToEnd(facts, seen);
+  // The backend may have lost a pause, which another process is about to store again.
+  if (!pause) return seen ? undefined : { ...facts, idleResume: { at: now, skip } };
+
+  const until = Math.max(now, pause.since);
+  return { ...facts, pause: { ...pause, until }, ...(skip && { skippedUntil: until }) };
+}
+
+function findPauseToEnd(facts: JobFacts, seen: Pause | undefined): Pause | undefined {
+  const pause = getActivePause(facts);
+  if (!pause || !seen) return pause;
+
+  // The caller has a Date, which drops the fractions of a millisecond that a custom backend's clock can have.
+  return Math.trunc(pause.since) === seen.since && pause.reason === seen.reason ? pause : undefined;
+}
+
+/** A misspelt key would otherwise look like a successful pause, while the job keeps running. */
+export async function assertKnownJob(
+  context: LockerContext,
+  key: string,
+  isListed: () => Promise<boolean>,
+): Promise<void> {
+  const { next, run, last } = (await new JobRecordRepository(context, key).read()).record;
+  if ((next ?? run?.tick ?? last?.tick) !== undefined) return;
+  // After a data loss, a job is listed long before its next tick restores the record.
+  if (await isListed()) return;
+
+  const message =
+    'No process has started a scheduled job with this key. Check the key and its namespace, which jobs() lists.';
+  throw new LockUsageError(message, { key, backend: context.backend.name });
+}

@@ -1,0 +1,40 @@
+/*
+ * `resumeJob({ skip: true })` stores its time as the fact `skippedUntil`. No run starts for a tick up to that time.
+ *
+ * The job record follows that fact. It is changed at once if it has no run, because any other write would make the run's
+ * final compare-and-set fail. Otherwise, the next holder of the job's lock changes it. Only a process that knows the
+ * schedule can advance `next`.
+ */
+
+import type { JobFacts } from '../records/job-facts.js';
+import type { JobRecord } from '../records/job-record.js';
+import type { JobRecordRepository } from '../records/job-record.repository.js';
+import { getNextField, type Schedule } from '../schedule/schedule.js';
+
+/** Settles the skipped ticks in a record without a run. It needs no lock, because a start that it overtakes reads again. */
+export async function settleSkippedTicks(
+  records: JobRecordRepository,
+  { skippedUntil }: JobFacts,
+  schedule?: Schedule,
+): Promise<void> {
+  if (skippedUntil === undefined) return;
+
+  await records.update((record) => {
+    const isBehind = record.next !== undefined && record.next <= skippedUntil;
+    return isBehind && !record.run ? skipTicks(record, skippedUntil, schedule) : undefined;
+  });
+}
+
+/** Returns the record with all ticks up to `until` settled. An unfinished run is dropped, unless it may still finish. */
+export function skipTicks(record: JobRecord, until: number, schedule?: Schedule): JobRecord {
+  const { run, last, next } = record;
+  const settled = Math.max(until, record.settled ?? until);
+  const unchangedNext = next === undefined ? {} : { next };
+
+  return {
+    settled,
+    ...(run?.isLate && { run: { ...run, attempt: 0 } }),
+    ...(last && { last }),
+    ...(schedule ? getNextField(schedule, settled) : unchangedNext),
+  };
+}

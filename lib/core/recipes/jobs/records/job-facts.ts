@@ -1,0 +1,172 @@
+/*
+ * What operators need to know about a scheduled job, beside its record. The facts have their own mark, because a process
+ * of an earlier release drops unknown fields of the record. They are stored as JSON, so the field names must not change.
+ * All times are in ms since the Unix epoch, on the backend's clock.
+ *
+ * The record and the facts are written one after the other, and some processes write no facts. So the record decides
+ * which runs exist, and the facts describe a run only if they name its start time.
+ */
+
+import { isObject } from '../../../util/is-object.js';
+import { parseVersionedJson, toAsciiJson } from '../../../util/record-text.js';
+import type { EndedRun, JobRecord } from './job-record.js';
+
+export interface Pause {
+  readonly since: number;
+  readonly reason: string;
+  /** When the job was resumed. An ended pause stays, because the ticks in it are neither missed nor overdue. */
+  readonly until?: number;
+}
+
+/** The process of the run that started at `since`. */
+export interface RunOrigin {
+  readonly since: number;
+  readonly host: string;
+  readonly pid: number;
+  readonly instance: string;
+}
+
+/** Identifies an error without its message, which can contain personal data. */
+export interface ErrorKind {
+  readonly name: string;
+  readonly code?: string | undefined;
+}
+
+export interface JobFacts {
+  /** The latest pause. */
+  readonly pause?: Pause | undefined;
+  /** The latest `resumeJob()` that found no pause to end. It applies to a pause that the backend had lost at that time. */
+  readonly idleResume?: { readonly at: number; readonly skip: boolean } | undefined;
+  /** When the job was last resumed with `skip`. No run starts for a tick up to this time. */
+  readonly skippedUntil?: number | undefined;
+  /** The machine's time zone, if the job's ticks depend on it. */
+  readonly timeZone?: string | undefined;
+  /** The offsets of `timeZone` in January and July. */
+  readonly zoneOffsets?: readonly number[] | undefined;
+  /** The latest tick that a starting process has reported as missed. */
+  readonly missedUntil?: number | undefined;
+  /** The random ID of that report. */
+  readonly missedId?: string | undefined;
+  /** The period of a job whose timer can fire up to one period after a tick. */
+  readonly intervalMs?: number | undefined;
+  /** When a running process found that the backend had lost the job's record. Earlier runs are unknown. */
+  readonly historyLostAt?: number | undefined;
+  /** The latest run that has started. */
+  readonly run?: RunOrigin | undefined;
+  /** The latest run that has ended. */
+  readonly last?: RunOrigin | undefined;
+  /** When the latest successful run ended. */
+  readonly lastSuccess?: number | undefined;
+  readonly lastError?: (ErrorKind & { readonly at: number }) | undefined;
+  /** When the first run ended that has failed since the last success. */
+  readonly failingSince?: number | undefined;
+}
+
+/** Returns the job's pause, unless it has ended. */
+export function getActivePause({ pause }: JobFacts): Pause | undefined {
+  return pause?.until === undefined ? pause : undefined;
+}
+
+/** Returns when `resumeJob()` was last called, or `-Infinity`. */
+export function getLastResumeTime({ pause, idleResume }: JobFacts): number {
+  return Math.max(pause?.until ?? -Infinity, idleResume?.at ?? -Infinity);
+}
+
+/** Whether the time is within the job's latest pause. */
+export function isDuringPause({ pause }: JobFacts, time: number): boolean {
+  return pause !== undefined && time >= pause.since && time <= (pause.until ?? Infinity);
+}
+
+export function findOrigin({ run, last }: JobFacts, since: number): RunOrigin | undefined {
+  return [last, run].find((origin) => origin?.since === since);
+}
+
+/** Adds a start, and the end of the previous run, which that run may not have added. Starts can arrive in any order. */
+export function addStart(facts: JobFacts, { last }: JobRecord, origin: RunOrigin): JobFacts {
+  const run = origin.since >= (facts.run?.since ?? -Infinity) ? origin : facts.run;
+  return { ...(last ? addEnd(facts, last, findOrigin(facts, last.since)) : facts), run };
+}
+
+/** Adds the end of a run. Late runs end in any order, so no time goes back. Adding an end twice changes nothing. */
+export function addEnd(facts: JobFacts, { ended, outcome }: EndedRun, origin?: RunOrigin, error?: ErrorKind): JobFacts {
+  const { lastSuccess = -Infinity, failingSince = Infinity, lastError } = facts;
+  const last = origin && origin.since >= (facts.last?.since ?? -Infinity) ? origin : facts.last;
+
+  if (outcome === 'done') {
+    const laterFailure = failingSince > ended ? facts.failingSince : undefined;
+    return { ...facts, last, lastSuccess: Math.max(lastSuccess, ended), failingSince: laterFailure };
+  }
+
+  return {
+    ...facts,
+    last,
+    lastError: error && ended >= (lastError?.at ?? -Infinity) ? { ...error, at: ended } : lastError,
+    failingSince: ended >= lastSuccess ? Math.min(failingSince, ended) : facts.failingSince,
+  };
+}
+
+/** @param maxLength the backend's limit. The texts are shortened to their share of it, which built-in backends never need */
+export function serializeJobFacts(facts: JobFacts, maxLength: number): string {
+  const { pause, run, last } = facts;
+  const shortenOrigin = (origin: RunOrigin): RunOrigin => ({
+    ...origin,
+    host: shorten(origin.host, maxLength / 25),
+    instance: shorten(origin.instance, maxLength / 25),
+  });
+  return toAsciiJson({
+    v: 1,
+    ...facts,
+    pause: pause && { ...pause, reason: shorten(pause.reason, maxLength / 5) },
+    run: run && shortenOrigin(run),
+    last: last && shortenOrigin(last),
+  });
+}
+
+/** Removes characters from the end until the escaped text fits. */
+function shorten(text: string, maxLength: number): string {
+  let shortened = text;
+  while (toAsciiJson([shortened]).length - '[""]'.length > maxLength) shortened = shortened.slice(0, -1);
+  return shortened;
+}
+
+const TIME_FIELDS = ['intervalMs', 'skippedUntil', 'missedUntil', 'historyLostAt', 'lastSuccess', 'failingSince'];
+
+/** Returns `undefined` if the text is invalid or has another format version. Unknown fields are kept. */
+export function parseJobFacts(text: string): JobFacts | undefined {
+  const facts = parseVersionedJson(text);
+  if (!facts) return undefined;
+
+  const isValid =
+    isOptionalPart(
+      facts['pause'],
+      ({ since, reason, until = 0 }) => isTime(since) && isText(reason) && isTime(until),
+    ) &&
+    isOptionalPart(facts['idleResume'], ({ at, skip }) => isTime(at) && typeof skip === 'boolean') &&
+    isOptionalPart(facts['run'], isOrigin) &&
+    isOptionalPart(facts['last'], isOrigin) &&
+    isOptionalPart(facts['lastError'], ({ name, code = '', at }) => isText(name) && isText(code) && isTime(at)) &&
+    TIME_FIELDS.every((name) => facts[name] === undefined || isTime(facts[name])) &&
+    (facts['zoneOffsets'] === undefined ||
+      (Array.isArray(facts['zoneOffsets']) && facts['zoneOffsets'].every(isTime))) &&
+    (facts['timeZone'] === undefined || isText(facts['timeZone']));
+  return isValid ? facts : undefined;
+}
+
+type Part = Readonly<Record<string, unknown>>;
+
+function isOptionalPart(value: unknown, isValid: (part: Part) => boolean): boolean {
+  return value === undefined || (isObject(value) && isValid(value));
+}
+
+function isOrigin({ since, host, pid, instance }: Part): boolean {
+  return isTime(since) && isText(host) && typeof pid === 'number' && isText(instance);
+}
+
+function isText(value: unknown): boolean {
+  return typeof value === 'string';
+}
+
+/** The limit keeps every time within the range of `Date`. */
+function isTime(value: unknown): boolean {
+  return typeof value === 'number' && Math.abs(value) <= 1e15;
+}

@@ -1,0 +1,68 @@
+/* Decides whether a starting process runs the latest tick that no process has run, and reports that tick otherwise. */
+
+import { randomUUID } from 'node:crypto';
+import type { JobFacts } from '../records/job-facts.js';
+import type { JobRecordSnapshot } from '../records/job-record.repository.js';
+import { type JobRuntime, retryThrottled } from '../job-runtime.js';
+import { DEFAULT_CATCH_UP_MS, type Schedule } from './schedule.js';
+import { reportUnrunTicks } from './unrun-ticks.js';
+
+/** The timer of a running process fires slightly more than one interval after its last call, and must come first. */
+const TIMER_DRIFT_MS = 1_000;
+
+/** What a process reads when a schedule starts. */
+export interface StartSnapshot extends JobRecordSnapshot {
+  readonly facts: JobFacts;
+  /** How long the first attempt has waited for other jobs. */
+  readonly throttledMs: number;
+}
+
+/** Each restart resets the timer of an interval, so a process may never live long enough to see it fire. */
+export function getDefaultCatchUpMs({ intervalMs }: Schedule): number {
+  return intervalMs === undefined ? DEFAULT_CATCH_UP_MS : Infinity;
+}
+
+/**
+ * Returns how long a starting process leaves an unsettled tick to the timers of other processes. The timer of an interval is
+ * not aligned with the ticks, so the tick is only missed when a whole interval has passed since the last run. Until then, a
+ * script that starts the application would take it from a healthy server.
+ */
+export function getIntervalDelayMs({ record, now }: StartSnapshot, schedule: Schedule, tick: number): number {
+  const { intervalMs, hasAlignedTimer } = schedule;
+  const { run, last, settled } = record;
+  if (intervalMs === undefined || hasAlignedTimer || run?.tick === tick) return 0;
+
+  // Before the first run, `settled` is when the first timer started.
+  const lastStart = Math.max(...[run?.since, last?.since, settled].map((time) => time ?? -Infinity));
+  return Math.max(0, lastStart + intervalMs + TIMER_DRIFT_MS - now);
+}
+
+/** Neither a pause nor the wait behind other jobs makes a tick older. */
+export function getAge({ facts: { pause }, now, throttledMs }: StartSnapshot, tick: number): number {
+  return pause && tick <= (pause.until ?? Infinity) ? pause.since - tick : now - throttledMs - tick;
+}
+
+/**
+ * Reports an unsettled tick that is too old to be caught up, and the ticks before it, unless another process has. The job
+ * record stays as it is, so the job remains overdue.
+ */
+export async function reportMissedTick(job: JobRuntime, snapshot: StartSnapshot, tick: number): Promise<void> {
+  const { record } = snapshot;
+  const isBehindRun = record.run !== undefined || tick <= (record.last?.ended ?? -Infinity);
+  const isRecent = getAge(snapshot, tick) <= getDefaultCatchUpMs(job.definition.schedule);
+  // Another process may be about to run such a tick. Otherwise, the next run reports it.
+  if (isBehindRun || isRecent) return;
+
+  // The ID decides who reports, because a backend accepts two writes of the same text.
+  const missedId = randomUUID().slice(0, 8);
+  let previous = snapshot.facts;
+
+  const claim = (facts: JobFacts): JobFacts | undefined => {
+    if ((facts.missedUntil ?? -Infinity) >= tick) return undefined;
+    previous = facts;
+    return { ...facts, missedUntil: tick, missedId };
+  };
+
+  const claimed = await retryThrottled(job, () => job.facts.update(claim));
+  if (claimed?.facts.missedId === missedId) reportUnrunTicks(job, record, snapshot.now, previous);
+}
