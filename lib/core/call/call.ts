@@ -24,7 +24,7 @@ export class Call implements Caller, FifoEntry<Call> {
   #inherited = getInheritedScopes();
   readonly eventNumber = getEventNumber();
   readonly isFromLeftTask = this.held !== undefined && isLeftTask();
-  awaitedLease: CallerLease | undefined = undefined;
+  #awaitedLease: CallerLease | undefined = undefined;
   isStopped = false;
   /** The leases that the call has acquired for itself, including those of earlier attempts. */
   readonly leases: OwnLease[] = [];
@@ -51,6 +51,10 @@ export class Call implements Caller, FifoEntry<Call> {
     list.push(this);
   }
 
+  get awaitedLease(): CallerLease | undefined {
+    return this.#awaitedLease;
+  }
+
   get triesOnce(): boolean {
     return this.settings.waitMs === 0 || this.trialUntil !== undefined;
   }
@@ -60,7 +64,20 @@ export class Call implements Caller, FifoEntry<Call> {
    * backlog ends the wait. A call that waits for the holder that has started it finishes that holder's work.
    */
   get isWaitCapped(): boolean {
-    return this.settings.queuedMs === undefined && !this.awaitedLease;
+    return this.settings.queuedMs === undefined && !this.#awaitedLease;
+  }
+
+  /**
+   * Records that the call waits for a lease of its own async context, instead of joining it. The record outlasts the wait,
+   * because shutdown and the message of a later error need to know that a holder has started this call.
+   */
+  markWaitingFor(lease: CallerLease): void {
+    this.#awaitedLease = lease;
+  }
+
+  /** Undoes {@link markWaitingFor}, because the call joins that lease after all. */
+  markJoining(): void {
+    this.#awaitedLease = undefined;
   }
 
   /** Runs `attempt` as a trial, which waits for a reply until the monotonic time `until`. */
@@ -114,7 +131,7 @@ export class Call implements Caller, FifoEntry<Call> {
   endWork(): void {
     if (--this.#pendingWork > 0) return;
     this.list.remove(this);
-    this.held = this.#inherited = this.awaitedLease = undefined;
+    this.held = this.#inherited = this.#awaitedLease = undefined;
     this.#resolveEnded?.();
   }
 
