@@ -3,7 +3,7 @@ import type { Settings } from '../contract/options.js';
 import type { ObservedCall } from '../diagnostics/observed-call.js';
 import type { Caller, CallerLease, OwnLease } from '../lease/caller.js';
 import type { LockerContext } from '../lease/context.js';
-import { isKept, isLeftTask } from '../lease/kept-scopes.js';
+import { isKept } from '../lease/kept-scopes.js';
 import { getInheritedScopes, getLeaseScope, type LeaseScope } from '../lease/lease-scope.js';
 import { findByKey } from '../lease/lease-set.js';
 import type { InternalLease } from '../lease/internal-lease.js';
@@ -23,7 +23,6 @@ export class Call implements Caller, FifoEntry<Call> {
   held: LeaseScope | undefined = getLeaseScope();
   #inherited = getInheritedScopes();
   readonly eventNumber = getEventNumber();
-  readonly isFromLeftTask = this.held !== undefined && isLeftTask();
   #awaitedLease: CallerLease | undefined = undefined;
   isStopped = false;
   /** The leases that the call has acquired for itself, including those of earlier attempts. */

@@ -45,8 +45,6 @@ export interface Caller {
   readonly awaitedLease: CallerLease | undefined;
   /** Whether shutdown has ended the call. It then gets no further lease. */
   readonly isStopped: boolean;
-  /** Whether the call comes from a task that a method has left running, while the lease is kept for its Observable. */
-  readonly isFromLeftTask: boolean;
   /** Whether the Observable of a method that has started this call, directly or through an event, holds the key. */
   waitsForOwnObservable(storeKey: string): boolean;
   /** Returns the full keys that the call and its async context hold, innermost first. */
