@@ -15,6 +15,7 @@ import {
   isText,
   isToken,
   listOf,
+  objectOf,
   optional,
 } from '../../util/field-checks.js';
 
@@ -188,8 +189,8 @@ const RECORD_FIELDS: Fields<HeartbeatRecord> = {
   instance: isText,
   at: isNumber,
   omitted: isNumber,
-  holders: listOf((value) => hasFields(value, HOLDER_FIELDS)),
+  holders: listOf(objectOf(HOLDER_FIELDS)),
   waits: listOf((value) => isEntry(value) && !isHolder(value)),
-  pages: optional((value) => hasFields(value, PAGE_SUMMARY_FIELDS)),
-  commands: optional(listOf((value) => hasFields(value, COMMAND_FIELDS))),
+  pages: optional(objectOf(PAGE_SUMMARY_FIELDS)),
+  commands: optional(listOf(objectOf(COMMAND_FIELDS))),
 };

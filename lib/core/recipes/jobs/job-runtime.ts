@@ -1,6 +1,7 @@
 import type { LockerContext } from '../../lease/context.js';
 import type { Candidacy, RetryLoop } from '../retry-loop.js';
 import type { JobFactsRepository } from './records/job-facts.repository.js';
+import type { JobSettings } from './job-settings.js';
 import type { JobThrottles } from './job-throttle.js';
 import type { ProgressRepository } from './records/progress.repository.js';
 import type { Schedule } from './schedule/schedule.js';
@@ -23,6 +24,7 @@ export interface JobRuntime {
   readonly facts: JobFactsRepository;
   readonly retryLoop: RetryLoop;
   readonly throttles: JobThrottles;
+  readonly settings: Readonly<JobSettings>;
   readonly timer: TimerState;
   /** Aborts when the job is stopped, or a shutdown begins. No run starts afterwards. */
   readonly stopSignal: AbortSignal;

@@ -10,14 +10,12 @@ import { quote } from '../../../util/record-text.js';
 import { warn } from '../../../warnings/warn.js';
 import { getActivePause, type Pause } from '../records/job-facts.js';
 import { type JobRuntime, retryThrottled } from '../job-runtime.js';
+import type { TickTrigger } from '../job-settings.js';
 import type { JobWork } from '../ticks/pending-ticks.js';
 import { settleSkippedTicks } from './skipped-ticks.js';
 
 /** A job runs at most this long after another process has resumed it. */
 const POLL_INTERVAL_MS = 5_000;
-
-/** Calls `runTick` with the job's work, in the async context that the work needs. */
-export type TickTrigger = (runTick: (work: JobWork) => Promise<void>) => Promise<void>;
 
 /** The newest tick that this process has left because of the pause. */
 interface LeftTick {
@@ -26,15 +24,6 @@ interface LeftTick {
 }
 
 export class PauseWatch {
-  /** The trigger of the job's catch-up. It calls the job anew, so it is preferred to the context of a call that has ended. */
-  trigger: TickTrigger | undefined;
-  /** Whether a call that has ended may supply the work if there is no such trigger. */
-  reusesCalls = true;
-  /** Receives the error of a run after a pause, which has no caller. */
-  onError = (error: unknown): void => {
-    warn('job-failed-after-pause', `The job ${quote(this.job.key)} failed after it was resumed.`, inspect(error));
-  };
-
   #left: LeftTick | undefined;
   #wakeUp = new AbortController();
 
@@ -45,15 +34,17 @@ export class PauseWatch {
     job.stopSignal.addEventListener('abort', () => this.check());
   }
 
+  /** Keeps a tick that did not run because of the pause, and starts to poll for the end of that pause. */
   leave(left: LeftTick, pause: Pause): void {
-    if (!this.trigger && !this.reusesCalls) return;
+    const { catchUpTrigger, reusesPausedCalls } = this.job.settings;
+    if (!catchUpTrigger && !reusesPausedCalls) return;
 
     const isWatching = this.#left !== undefined;
     this.#left = left;
     if (isWatching) return;
 
     this.job.context.incidents.onJobPaused(this.job.key, pause.reason);
-    detached(() => this.#runAfterPause()).catch((error: unknown) => this.onError(error));
+    detached(() => this.#runAfterPause()).catch((error: unknown) => this.#report(error));
   }
 
   /** Reads the facts without waiting for the next poll. */
@@ -69,7 +60,14 @@ export class PauseWatch {
 
     // The timer of an interval may not have fired for the latest tick yet.
     const tick = Math.max(left.tick, this.job.definition.schedule.lastDue(now) ?? left.tick);
-    await (this.trigger ?? left.trigger)((work) => this.enqueue(tick, work));
+    const trigger = this.job.settings.catchUpTrigger ?? left.trigger;
+    await trigger((work) => this.enqueue(tick, work));
+  }
+
+  #report(error: unknown): void {
+    const { key, settings } = this.job;
+    if (settings.onError) settings.onError(error);
+    else warn('job-failed-after-pause', `The job ${quote(key)} failed after it was resumed.`, inspect(error));
   }
 
   /** Returns the backend's time, or `undefined` if the job is stopped. */

@@ -7,7 +7,16 @@
  * which runs exist, and the facts describe a run only if they name its start time.
  */
 
-import { isObject } from '../../../util/is-object.js';
+import {
+  type Fields,
+  hasFields,
+  isBoolean,
+  isNumber,
+  isText,
+  listOf,
+  objectOf,
+  optional,
+} from '../../../util/field-checks.js';
 import { parseVersionedJson, toAsciiJson } from '../../../util/record-text.js';
 import type { EndedRun, JobRecord } from './job-record.js';
 
@@ -129,44 +138,27 @@ function shorten(text: string, maxLength: number): string {
   return shortened;
 }
 
-const TIME_FIELDS = ['intervalMs', 'skippedUntil', 'missedUntil', 'historyLostAt', 'lastSuccess', 'failingSince'];
+const ORIGIN_FIELDS: Fields<RunOrigin> = { since: isNumber, host: isText, pid: isNumber, instance: isText };
+
+const FACT_FIELDS: Fields<JobFacts> = {
+  pause: optional(objectOf({ since: isNumber, reason: isText, until: optional(isNumber) })),
+  idleResume: optional(objectOf({ at: isNumber, skip: isBoolean })),
+  skippedUntil: optional(isNumber),
+  timeZone: optional(isText),
+  zoneOffsets: optional(listOf(isNumber)),
+  missedUntil: optional(isNumber),
+  missedId: optional(isText),
+  intervalMs: optional(isNumber),
+  historyLostAt: optional(isNumber),
+  run: optional(objectOf(ORIGIN_FIELDS)),
+  last: optional(objectOf(ORIGIN_FIELDS)),
+  lastSuccess: optional(isNumber),
+  lastError: optional(objectOf({ name: isText, code: optional(isText), at: isNumber })),
+  failingSince: optional(isNumber),
+};
 
 /** Returns `undefined` if the text is invalid or has another format version. Unknown fields are kept. */
 export function parseJobFacts(text: string): JobFacts | undefined {
   const facts = parseVersionedJson(text);
-  if (!facts) return undefined;
-
-  const isValid =
-    isOptionalPart(
-      facts['pause'],
-      ({ since, reason, until = 0 }) => isTime(since) && isText(reason) && isTime(until),
-    ) &&
-    isOptionalPart(facts['idleResume'], ({ at, skip }) => isTime(at) && typeof skip === 'boolean') &&
-    isOptionalPart(facts['run'], isOrigin) &&
-    isOptionalPart(facts['last'], isOrigin) &&
-    isOptionalPart(facts['lastError'], ({ name, code = '', at }) => isText(name) && isText(code) && isTime(at)) &&
-    TIME_FIELDS.every((name) => facts[name] === undefined || isTime(facts[name])) &&
-    (facts['zoneOffsets'] === undefined ||
-      (Array.isArray(facts['zoneOffsets']) && facts['zoneOffsets'].every(isTime))) &&
-    (facts['timeZone'] === undefined || isText(facts['timeZone']));
-  return isValid ? facts : undefined;
-}
-
-type Part = Readonly<Record<string, unknown>>;
-
-function isOptionalPart(value: unknown, isValid: (part: Part) => boolean): boolean {
-  return value === undefined || (isObject(value) && isValid(value));
-}
-
-function isOrigin({ since, host, pid, instance }: Part): boolean {
-  return isTime(since) && isText(host) && typeof pid === 'number' && isText(instance);
-}
-
-function isText(value: unknown): boolean {
-  return typeof value === 'string';
-}
-
-/** The limit keeps every time within the range of `Date`. */
-function isTime(value: unknown): boolean {
-  return typeof value === 'number' && Math.abs(value) <= 1e15;
+  return hasFields(facts, FACT_FIELDS) ? facts : undefined;
 }

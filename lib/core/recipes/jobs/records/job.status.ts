@@ -48,7 +48,7 @@ export interface JobRun {
    * died, lost the lock or outlasted `maxHold`.
    */
   readonly outcome: EndedRun['outcome'];
-  /** The `instance` option of the run's process. `undefined` for `once()`, and for a process of version 1.10.0. */
+  /** The `instance` option of the run's process. `undefined` for `once()`, and for a run that was stored without it. */
   readonly instance: string | undefined;
   /** The host name of that process. */
   readonly host: string | undefined;

@@ -6,6 +6,7 @@
 
 import type { SkipCause } from '../../../lease/context.js';
 import type { HeldLease } from '../../../lease/held-lease.js';
+import type { JobSettings } from '../job-settings.js';
 
 /** Includes the current run. Each open run may keep a connection, so a job that always hangs must not collect them. */
 const MAX_OPEN_RUNS = 10;
@@ -22,12 +23,10 @@ interface CurrentRun {
 
 /** The scheduled runs of one job that have not ended in this process. */
 export class OpenRuns {
-  /** The timer's `waitForCompletion`, which forbids overlapping runs in one process. */
-  waitsForCompletion = false;
-  /** Whether the job has the `transaction` option. */
-  hasTransaction = false;
   #current: CurrentRun | undefined;
   #count = 0;
+
+  constructor(private readonly settings: Readonly<JobSettings>) {}
 
   /** Resolves when `execution` settles, or when a tick leaves the run behind. */
   waitFor(lease: HeldLease, tick: number, execution: Promise<unknown>): Promise<'ended' | 'leftBehind'> {
@@ -79,8 +78,8 @@ export class OpenRuns {
       return lease.lostReason ? 'lostWithoutMaxHold' : 'noMaxHold';
     }
 
-    if (this.waitsForCompletion) return 'waitForCompletion';
-    if (this.hasTransaction) return this.#count >= MAX_OPEN_TRANSACTIONS ? 'openTransactions' : undefined;
+    if (this.settings.waitsForCompletion) return 'waitForCompletion';
+    if (this.settings.hasTransaction) return this.#count >= MAX_OPEN_TRANSACTIONS ? 'openTransactions' : undefined;
     return this.#count >= MAX_OPEN_RUNS ? 'openRuns' : undefined;
   }
 }

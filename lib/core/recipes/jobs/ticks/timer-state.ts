@@ -1,3 +1,4 @@
+import type { JobSettings } from '../job-settings.js';
 import type { JobWork } from './pending-ticks.js';
 
 /**
@@ -5,8 +6,13 @@ import type { JobWork } from './pending-ticks.js';
  * process is waiting for do not start here. They stay open for other processes.
  */
 export class TimerState {
-  isStopped: () => boolean = () => false;
   readonly #independentWork = new WeakSet<JobWork>();
+
+  constructor(private readonly settings: Readonly<JobSettings>) {}
+
+  isStopped(): boolean {
+    return this.settings.isTimerStopped();
+  }
 
   /** Returns the work to enqueue for a call. If the timer is already stopped, the call comes from elsewhere, and may run. */
   accept(work: JobWork): JobWork {
