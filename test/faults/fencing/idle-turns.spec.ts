@@ -53,7 +53,7 @@ function defineShop(id: number) {
 function useClients(database: SqlDatabase) {
   const names = listClients(database.engine);
   if (database.engine === 'postgres') names.push('Drizzle and a joined pool');
-  if (names.includes('Prisma')) names.push('Prisma and joinTransactions');
+  if (names.includes('Prisma')) names.push('Prisma with joined queries');
   const subjects = [...names.map((name) => registeredClient(name, database)), ...typeOrmClients(database)];
   const clients: SqlClient[] = [];
   const apps: INestApplicationContext[] = [];

@@ -45,12 +45,12 @@ export function divideClients(engine: Engine, list: (engine: Engine) => readonly
   return list(engine).filter((name) => share.includes(name) || !portable.includes(name));
 }
 
-/** Both forms of `joinTransactions()`, for the accounting test and the differential test. */
+/** The clients whose queries join, for the accounting test and the differential test. */
 export function listJoinedClients(engine: Engine): string[] {
   const names = listClients(engine).filter(
     (name) => name === 'Prisma' || (name === 'Drizzle' && engine === 'postgres'),
   );
-  return names.map((name) => `${name} with joinTransactions`);
+  return names.map((name) => `${name} with joined queries`);
 }
 
 const OTHER_DRIVERS: Record<Engine, string[]> = {

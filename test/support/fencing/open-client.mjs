@@ -185,7 +185,7 @@ async function openPrisma(
   { usesCls = false, isJoined = false, folder = 'prisma', open = 'openPrisma' } = {},
 ) {
   const tools = await importTool(`${folder}/open-prisma.mjs`);
-  const prisma = await tools[open](url, size, isJoined ? fencing.joinTransactions : undefined);
+  const prisma = await tools[open](url, size);
   // Without this option, `Propagation.Nested` starts a separate transaction.
   const sqlFlavor = isPostgres(url) ? 'postgresql' : 'mysql';
   const host =
@@ -217,11 +217,11 @@ const CLIENTS = {
   'Prisma 6': (url, size) => openPrisma(url, size, { folder: 'prisma-6' }),
 };
 
-/** With `joinTransactions()`. They read and write on the injected client. */
+/** These clients read and write on the injected client. */
 const JOINED = {
   'Drizzle and a joined pool': (url, size) => openDrizzle(url, size, { isJoined: true }),
   'Kysely and a joined pool': (url, size) => openKysely(url, size, { isJoined: true }),
-  'Prisma and joinTransactions': (url, size) => openPrisma(url, size, { isJoined: true }),
+  'Prisma with joined queries': (url, size) => openPrisma(url, size, { isJoined: true }),
 };
 
 /** Other versions and drivers, which only some specs use. Most need a folder of `tools/`. */

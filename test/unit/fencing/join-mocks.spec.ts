@@ -1,4 +1,4 @@
-// What jest.mock() leaves in place of a generated PrismaClient, or of the Pool of pg.
+// What jest.mock() leaves in place of the Pool of pg.
 import { jest } from '@jest/globals';
 import mysql from 'mysql2';
 import { joinTransactions, pgTransactions, prismaPool, prismaTransactions } from 'nestjs-locked/fencing';
@@ -10,37 +10,6 @@ class FakePrisma {
   $transaction = (): string => 'faked';
   $queryRawUnsafe(): void {}
 }
-
-class GeneratedClient {
-  $transaction(): string {
-    return 'faked';
-  }
-  $queryRawUnsafe(): void {}
-}
-
-it.each<[string, unknown]>([
-  ['a mock function', jest.fn()],
-  ['a mock function that returns a client', jest.fn(() => ({ $connect: jest.fn() }))],
-  [
-    'a class without queries',
-    {
-      PrismaClient: class {
-        $connect(): void {}
-      },
-    }.PrismaClient,
-  ],
-  ['a class with fields', FakePrisma],
-  ['a class with methods', GeneratedClient],
-])('a service can extend %s in place of PrismaClient', (_, mock) => {
-  class PrismaService extends joinTransactions(mock as Class) {
-    readonly isBuilt = true;
-  }
-  expect(new PrismaService().isBuilt).toBe(true);
-});
-
-it("keeps a mock's own $transaction()", () => {
-  for (const Mock of [FakePrisma, GeneratedClient]) expect(new (joinTransactions(Mock))().$transaction()).toBe('faked');
-});
 
 it.each<[string, unknown]>([
   ['a mock function', jest.fn()],
@@ -62,14 +31,14 @@ it.each<[string, unknown]>([
 
 it('refuses an empty mock when it is registered', () => {
   const Mock = jest.fn() as Class;
-  expect(() => prismaTransactions(new (joinTransactions(Mock))() as never)).toThrow(/expected a PrismaClient/);
+  expect(() => prismaTransactions(new Mock() as never)).toThrow(/expected a PrismaClient/);
   expect(() => pgTransactions(joinTransactions(new Mock() as never))).toThrow(/expected a Pool of pg/);
 });
 
 it('refuses real clients that cannot join', () => {
   const pool = mysql.createPool({});
-  for (const other of [Sequelize, pool, pool.promise(), new FakePrisma()])
-    expect(() => joinTransactions(other as never)).toThrow(/needs the class PrismaClient/);
+  for (const other of [Sequelize, FakePrisma, jest.fn(), pool, pool.promise(), new FakePrisma()])
+    expect(() => joinTransactions(other as never)).toThrow(/needs an instance of the Pool of pg/);
   for (const other of [undefined, null, 'postgres://', {}, FakePrisma, pool, pool.promise()])
     expect(() => prismaPool(other as never)).toThrow(/needs an instance of the Pool of pg/);
   pool.end();

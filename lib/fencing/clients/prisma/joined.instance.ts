@@ -12,17 +12,17 @@
 import { addInterceptor, getOriginal, type Method } from '../../../core/util/intercept.js';
 import { runTransaction } from './joined.nested.js';
 import { buildQuery } from './joined.query.js';
-import { addJoinedInstance, findJoinedInstance, type Origin } from './joined.registry.js';
+import { addJoinedInstance, findJoinedInstance } from './joined.registry.js';
 import { sendRequest } from './joined.request.js';
 import { findPrismaPrototype, getRoot, type PrismaInternals } from './prisma.internals.js';
 
 const joinedPrototypes = new WeakSet<object>();
 
 /** Does nothing for a mock, or for an instance that has already joined. */
-export function joinInstance(client: object, origin: Origin): void {
+export function joinInstance(client: object): void {
   const prototype = findPrismaPrototype(client, '_createItxClient');
   if (!prototype || findJoinedInstance(client)) return;
-  addJoinedInstance(client, origin);
+  addJoinedInstance(client);
 
   const root = getRoot(client);
 

@@ -13,14 +13,8 @@ import { runInOrder } from './prisma.view.js';
 /**
  * @param args The arguments of `$transaction()`: a callback or an array of queries, and the options.
  * @param begin Runs Prisma's own `$transaction()`, if there is no fenced transaction to join.
- * @param isReplacedByExtension Whether an extension has its own `$transaction()`, which joining would skip.
  */
-export async function runTransaction(
-  client: PrismaInternals,
-  args: unknown[],
-  begin: () => unknown,
-  isReplacedByExtension = false,
-): Promise<unknown> {
+export async function runTransaction(client: PrismaInternals, args: unknown[], begin: () => unknown): Promise<unknown> {
   findOwnScope(client)?.unit.assertInTime();
   // The call joins whichever transaction a query on this client would join.
   const transaction = getTransaction(client);
@@ -29,7 +23,7 @@ export async function runTransaction(
 
   const { unit } = joined;
   const call: ClientCall = { unit, isRegisteredClient: hasRegisteredExtensions(client, joined) };
-  checkNestedCall(call, isReplacedByExtension);
+  checkNestedCall(call);
 
   const [work, options] = args;
 

@@ -4,9 +4,6 @@ import type { Method } from '../../../core/util/intercept.js';
 import { isObject } from '../../../core/util/is-object.js';
 import type { FencedScope } from '../joined.client.js';
 
-/** The end of an error message that has named a missing member. */
-export const UNSUPPORTED = 'which joinTransactions() relies on. Upgrade nestjs-locked, or use Prisma 6 or 7.';
-
 /** The transaction of a query. Prisma passes this object from the place that builds the query to `_request()`. */
 export interface PrismaTransaction {
   /** `itx` for an interactive transaction, which is one with a callback. */
@@ -41,12 +38,10 @@ export interface PrismaInternals {
   readonly _extensions?: { isEmpty?(): boolean };
   readonly _engine?: Record<'transaction', Method>;
   readonly _requestHandler?: { readonly dataloader?: object };
-  readonly _runtimeDataModel: { readonly models: object };
   /** Builds a query, which calls `start` when it is first awaited. */
   _createPrismaPromise: (start: StartQuery) => Promise<unknown> | undefined;
   /** Creates a `tx` whose queries have the given transaction. */
   _createItxClient: Method;
-  $extends: Method;
   $transaction(...args: unknown[]): unknown;
 }
 

@@ -1,10 +1,10 @@
-// Both forms of `joinTransactions()`. All queries go to the client that a service would inject.
+// A registered Prisma client, and Drizzle on a joined pool. All queries go to the client that a service would inject.
 import { joinTransactions, pgTransactions, prismaTransactions } from 'nestjs-locked/fencing';
 import { Pool } from 'pg';
 import { importTool } from '../../../support/fencing/open-client.mjs';
 
 export async function openJoinedPrisma(url, poolSize) {
-  const prisma = await (await importTool('prisma/open-prisma.mjs')).openPrisma(url, poolSize, joinTransactions);
+  const prisma = await (await importTool('prisma/open-prisma.mjs')).openPrisma(url, poolSize);
   const transactions = prismaTransactions(prisma);
   return {
     client: prisma,

@@ -148,8 +148,8 @@ export async function openSql({ client: name, url, adminUrl, poolSize, entities 
   const open = {
     TypeORM: openTypeOrm,
     'TypeORM with joinRepositories': openJoinedTypeOrm,
-    'Prisma with joinTransactions': openJoined(openJoinedPrisma),
-    'Drizzle with joinTransactions': openJoined(openJoinedDrizzle),
+    'Prisma with joined queries': openJoined(openJoinedPrisma),
+    'Drizzle with joined queries': openJoined(openJoinedDrizzle),
   }[name];
   const client = await (open ? open(url, poolSize, entities) : openRegistered(name, url, poolSize));
   const { query } = client;

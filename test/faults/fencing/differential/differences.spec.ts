@@ -32,11 +32,11 @@ describe('the allowed differences', () => {
     ['cover a client that only the own transaction has closed', { closed: undefined }, []],
     ['do not cover the pool of the client that is still open', { pool: 'read-only' }, ['pool']],
     ['do not cover a client that has failed to close', { closed: { error: 'Error' } }, ['closed', 'pool']],
-  ])('after a nested transaction has failed with joinTransactions(), %s', (_, changes, parts) => {
+  ])('after a nested transaction has failed on a joined client, %s', (_, changes, parts) => {
     const rows = structuredClone({ entries: [], accounts: [{ id: 1, balance: 100 }], orders: [] });
     const escaped = { ...own, nestFailedAt: 0, rows, closed: 'closed', pool: 'no connections' };
     const comparison = { program: {}, own: escaped, fenced: { ...fenced, rows, ...changes } };
-    const differences = findDifferences(comparison, { client: 'Drizzle with joinTransactions', url: 'postgres:' });
+    const differences = findDifferences(comparison, { client: 'Drizzle with joined queries', url: 'postgres:' });
     expect(differences.map((text) => text.split(' ')[0])).toEqual(parts);
   });
 

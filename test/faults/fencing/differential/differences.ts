@@ -149,7 +149,7 @@ export const ALLOWED_DIFFERENCES: readonly AllowedDifference[] = [
       refusesRemainingSteps(own, fenced),
   },
   {
-    name: 'with joinTransactions(), a failed nested transaction fails the call',
+    name: 'on a joined client, a failed nested transaction fails the call',
     passage: {
       page: 'docs/integrations/join-transactions.md',
       heading: 'Nested transactions',
@@ -157,7 +157,7 @@ export const ALLOWED_DIFFERENCES: readonly AllowedDifference[] = [
     },
     ownEscapes: true,
     applies: ({ own, fenced }, { client }) =>
-      client.endsWith('joinTransactions') &&
+      client.endsWith('joined queries') &&
       own.nestFailedAt !== undefined &&
       isDeepStrictEqual(own.log.slice(0, own.nestFailedAt), fenced.log.slice(0, own.nestFailedAt)) &&
       !('returned' in fenced.outcome),

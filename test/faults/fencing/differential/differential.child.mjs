@@ -49,7 +49,7 @@ async function openFenced() {
     Object.defineProperty(Service.prototype, name, Reflect.decorate([locked], Service.prototype, name, method));
   }
   // A joined pool refuses a transaction inside another by default, because it looks like one beside it.
-  const strict = { allow: target.client === 'Drizzle with joinTransactions' ? ['fencing-overlapping-parts'] : [] };
+  const strict = { allow: target.client === 'Drizzle with joined queries' ? ['fencing-overlapping-parts'] : [] };
   const imports = [LockModule.forRoot({ backend: memory(), transactions: db.transactions, strict, ...moduleOptions })];
   const root = { module: class App {}, imports, providers: [Service, ...(db.providers ?? [])] };
   const app = await NestFactory.createApplicationContext(root, { logger: false, abortOnError: false });
@@ -73,7 +73,7 @@ process.on('warning', (warning) => {
   const closesPrisma = target.client.includes('Prisma') && running?.includes('"close"');
   if (closesPrisma && warning.id === 'sql-session-not-restored') return;
   // The manual lists this case: a joined pool cannot tell a transaction inside another from one beside it.
-  const nestsTwice = target.client === 'Drizzle with joinTransactions' && /"nest".*"nest"/.test(running);
+  const nestsTwice = target.client === 'Drizzle with joined queries' && /"nest".*"nest"/.test(running);
   if (nestsTwice && warning.id === 'fencing-overlapping-parts') return;
   if (warning.name === 'LockWarning') throw warning;
 });

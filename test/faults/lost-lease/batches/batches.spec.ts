@@ -7,7 +7,7 @@ const REGISTERED = listClients('postgres');
 const JOINED = [
   'Drizzle and a joined pool',
   'Kysely and a joined pool',
-  ...(REGISTERED.includes('Prisma') ? ['Prisma and joinTransactions'] : []),
+  ...(REGISTERED.includes('Prisma') ? ['Prisma with joined queries'] : []),
 ];
 
 const data = useSqlDatabase('postgres');

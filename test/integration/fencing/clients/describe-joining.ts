@@ -78,7 +78,7 @@ export function useService(
   };
 }
 
-/** The rules that both forms of `joinTransactions()` share. The client needs a pool of four. */
+/** The rules that a joined pool and a registered Prisma client share. The client needs a pool of four. */
 export function describeJoining(
   bank: ReturnType<typeof useBank>,
   warnings: readonly string[],

@@ -1,7 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { Injectable, type OnModuleInit } from '@nestjs/common';
 import { PrismaPg } from '@prisma/adapter-pg';
-import { joinTransactions } from 'nestjs-locked/fencing';
 import { POOL_OPTIONS } from '../run.js';
 import { PrismaClient } from './node_modules/.generated/library/wasm.js';
 
@@ -15,7 +14,7 @@ const configOverride = (config: { engineWasm: object }) => ({
 const engineOptions = { __internal: { configOverride } };
 
 @Injectable()
-export class PrismaService extends joinTransactions(PrismaClient) implements OnModuleInit {
+export class PrismaService extends PrismaClient implements OnModuleInit {
   isConnected = false;
 
   constructor() {

@@ -190,6 +190,6 @@ describe('a joined pool', () => {
 
   it('is the only instance that joinTransactions() accepts', () => {
     for (const other of [undefined, null, 'postgres://', {}, pg.Pool, new pg.Client(), drizzle(pool), createKysely()])
-      expect(() => joinTransactions(other as never)).toThrow(/needs the class PrismaClient or an instance/);
+      expect(() => joinTransactions(other as never)).toThrow(/needs an instance of the Pool of pg/);
   });
 });

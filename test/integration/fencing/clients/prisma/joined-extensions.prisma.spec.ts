@@ -1,7 +1,5 @@
 // The ways in which NestJS applications use $extends().
-import { resolve } from 'node:path';
-import { jest } from '@jest/globals';
-import { fencedTransaction, joinTransactions, prismaTransactions } from 'nestjs-locked/fencing';
+import { fencedTransaction, prismaTransactions } from 'nestjs-locked/fencing';
 import { useBank } from '../../../../support/fencing/bank.fixture.js';
 import { createLocker } from '../../../../support/fencing/leases.fixture.js';
 import { UNCHANGED } from '../describe-joining.js';
@@ -15,21 +13,19 @@ import {
   type PrismaClass,
   rollBack,
   run,
-  SETUPS,
-  unwrapped,
   usePrisma,
   VERSIONS,
 } from './joined.fixture.js';
 
 /** Defines a service, whose `write` must add 10 to the first account. */
-type Shape = (Joined: PrismaClass) => new () => Prisma & { write(): Promise<unknown> };
+type Shape = (Base: PrismaClass) => new () => Prisma & { write(): Promise<unknown> };
 
 const TEN = { data: { balance: { increment: 10 } } };
 const ADD_TEN = onUpdate(({ args, query }) => query({ ...args, ...TEN }));
 
 const SHAPES: Record<string, Shape> = {
-  'a constructor that returns the extended client': (Joined) =>
-    class extends Joined {
+  'a constructor that returns the extended client': (Base) =>
+    class extends Base {
       constructor(...args: []) {
         super(...args);
         return this.$extends(ADD_TEN) as this;
@@ -39,8 +35,8 @@ const SHAPES: Record<string, Shape> = {
         return add(this);
       }
     },
-  'Object.assign(this, this.$extends())': (Joined) =>
-    class extends Joined {
+  'Object.assign(this, this.$extends())': (Base) =>
+    class extends Base {
       constructor(...args: []) {
         super(...args);
         Object.assign(this, this.$extends(ADD_TEN));
@@ -50,14 +46,14 @@ const SHAPES: Record<string, Shape> = {
         return add(this);
       }
     },
-  'a nested transaction after Object.assign()': (Joined) =>
-    class extends SHAPES['Object.assign(this, this.$extends())']!(Joined) {
+  'a nested transaction after Object.assign()': (Base) =>
+    class extends SHAPES['Object.assign(this, this.$extends())']!(Base) {
       override write() {
         return this.$transaction((tx) => add(tx));
       }
     },
-  'one replaced model': (Joined) =>
-    class extends Joined {
+  'one replaced model': (Base) =>
+    class extends Base {
       constructor(...args: []) {
         super(...args);
         Object.defineProperty(this, 'account', { value: this.$extends(ADD_TEN).account, configurable: true });
@@ -67,16 +63,16 @@ const SHAPES: Record<string, Shape> = {
         return add(this);
       }
     },
-  'an extended client in a field': (Joined) =>
-    class extends Joined {
+  'an extended client in a field': (Base) =>
+    class extends Base {
       readonly extended = this.$extends(ADD_TEN);
 
       write() {
         return this.extended.$transaction([add(this.extended), this.$queryRawUnsafe('SELECT 1')]);
       }
     },
-  'a client per call': (Joined) =>
-    class extends Joined {
+  'a client per call': (Base) =>
+    class extends Base {
       forTenant(id: number) {
         return this.$extends(onUpdate(({ query }) => query({ where: { id }, ...TEN })));
       }
@@ -85,8 +81,8 @@ const SHAPES: Record<string, Shape> = {
         return this.forTenant(1).$transaction((tx) => add(tx, 2));
       }
     },
-  'a soft delete that calls the base client': (Joined) =>
-    class extends Joined {
+  'a soft delete that calls the base client': (Base) =>
+    class extends Base {
       readonly #delete: Hook = ({ args }) => this.account.update({ ...args, ...TEN });
       readonly extended = this.$extends({ query: { account: { delete: this.#delete } } });
 
@@ -94,15 +90,15 @@ const SHAPES: Record<string, Shape> = {
         return this.extended.account.delete({ where: { id: 1 } });
       }
     },
-  'a method that calls $parent': (Joined) =>
-    class extends Joined {
+  'a method that calls $parent': (Base) =>
+    class extends Base {
       write() {
         return add(this.$extends(ADD_TEN).$extends({}).$parent);
       }
     },
   // Prisma itself ignores such a getter.
-  'a getter named like a model': (Joined) =>
-    class extends Joined {
+  'a getter named like a model': (Base) =>
+    class extends Base {
       readonly extended = this.$extends(ADD_TEN);
 
       override get account(): Model {
@@ -117,11 +113,11 @@ const SHAPES: Record<string, Shape> = {
 
 const bank = useBank('postgres');
 
-describe.each(SETUPS)('a service that extends $name', ({ folder, isWrapped }) => {
+describe.each(VERSIONS)('a service that extends Prisma %i', (_, folder) => {
   const open = usePrisma(folder, bank);
 
   it.each(Object.entries(SHAPES))('joins with %s, which also works outside a transaction', async (_, shape) => {
-    const service = await open(shape, isWrapped ? joinTransactions : unwrapped);
+    const service = await open(shape);
     await rollBack(service, () => service.write());
     expect(await bank.balances()).toEqual(UNCHANGED);
     await run(service, () => service.write());
@@ -147,9 +143,9 @@ describe.each(VERSIONS)('joined Prisma %i', (_, folder) => {
   });
 
   it('prefers a model to a getter of that name, as Prisma does', async () => {
-    for (const join of [joinTransactions, unwrapped])
-      await add(await open(SHAPES['a getter named like a model'], join));
-    expect(await bank.balances()).toEqual([102, 100, 100]);
+    const prisma = await open(SHAPES['a getter named like a model']);
+    await run(prisma, () => add(prisma));
+    expect(await bank.balances()).toEqual([101, 100, 100]);
   });
 
   it("refuses a query if a custom client's `tx` is not that of Prisma", async () => {
@@ -163,25 +159,4 @@ describe.each(VERSIONS)('joined Prisma %i', (_, folder) => {
     await expect(call).rejects.toThrow('has no `tx` of Prisma');
     expect(await bank.balances()).toEqual(UNCHANGED);
   });
-
-  it.each(['_request', '_createItxClient', '_createPrismaPromise', '_originalClient', '_runtimeDataModel'])(
-    'does not start with a version that has no %s',
-    async (name) => {
-      const imitate = (Base: PrismaClass) =>
-        class extends Base {
-          constructor(...args: []) {
-            super(...args);
-            Reflect.set(this, name, undefined);
-          }
-        };
-      await expect(open(undefined, (Base) => joinTransactions(imitate(Base)))).rejects.toThrow(`has no \`${name}`);
-    },
-  );
-});
-
-it('accepts the automatic mock of a generated client', () => {
-  const generated = resolve('tools/prisma/node_modules/.generated/postgresql/index.js');
-  const { PrismaClient } = jest.createMockFromModule<{ PrismaClient: PrismaClass }>(generated);
-  class PrismaService extends joinTransactions(PrismaClient) {}
-  expect(new PrismaService()).toBeInstanceOf(PrismaClient);
 });

@@ -2,7 +2,7 @@ import { prismaTransactions } from 'nestjs-locked/fencing';
 import { useBank } from '../../../../support/fencing/bank.fixture.js';
 import { importTool } from '../../../../support/fencing/open-client.mjs';
 import { describeJoinedHost } from '../nestjs-cls/describe-joined-host.js';
-import { add, unwrapped, usePrisma } from './joined.fixture.js';
+import { add, usePrisma } from './joined.fixture.js';
 
 const bank = useBank('postgres');
 const openPrisma = usePrisma('prisma', bank);
@@ -11,9 +11,9 @@ async function open(isJoined: boolean) {
   const tools = (await importTool('prisma/open-prisma.mjs')) as {
     TransactionalAdapterPrisma: new (options: object) => object;
   };
-  const prisma = await openPrisma(undefined, unwrapped);
+  const prisma = await openPrisma();
   // Every registered instance joins.
-  const client = isJoined ? prisma : await openPrisma(undefined, unwrapped);
+  const client = isJoined ? prisma : await openPrisma();
   const adapter = new tools.TransactionalAdapterPrisma({ prismaInjectionToken: 'db' });
   return { client: client.$extends({}), transactions: prismaTransactions(prisma), adapter };
 }

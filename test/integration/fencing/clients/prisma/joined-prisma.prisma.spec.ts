@@ -7,7 +7,7 @@ import { useBank } from '../../../../support/fencing/bank.fixture.js';
 import { importTool } from '../../../../support/fencing/open-client.mjs';
 import { refusalOf } from '../../../../support/refusal-of.js';
 import { DECLINED, describeJoining, UNCHANGED } from '../describe-joining.js';
-import { SETUPS } from './joined.fixture.js';
+import { VERSIONS } from './joined.fixture.js';
 
 type Query = Promise<{ balance: number }> & { orders(): Promise<unknown> };
 type Model = Record<'update' | 'create' | 'findUnique' | 'deposit', (args: object) => Query>;
@@ -25,15 +25,11 @@ interface Prisma {
 
 const increment = (id: number) => ({ where: { id }, data: { balance: { increment: 1 } } });
 
-function defineService(PrismaClient: new () => Prisma, isWrapped: boolean) {
-  return class PrismaService extends (isWrapped ? joinTransactions(PrismaClient) : PrismaClient) {
+function defineService(PrismaClient: new () => Prisma) {
+  return class PrismaService extends PrismaClient {
     readonly #id = 1;
     readonly saved = this.account;
     readonly addInArrow = () => this.account.update(increment(this.#id));
-
-    get self(): Prisma {
-      return this;
-    }
 
     addInMethod() {
       return this.account.update(increment(this.#id));
@@ -49,7 +45,7 @@ const bank = useBank('postgres', { orders: 'CREATE TABLE orders (id int PRIMARY 
 const otherBank = useBank('postgres');
 const warnings = captureWarnings();
 
-describe.each(SETUPS)('a registered service that extends $name', ({ folder, isWrapped }) => {
+describe.each(VERSIONS)('a registered service that extends Prisma %i', (_, folder) => {
   let Service: ReturnType<typeof defineService> | undefined;
   let prisma: InstanceType<NonNullable<typeof Service>>;
   const opened: Prisma[] = [];
@@ -63,11 +59,7 @@ describe.each(SETUPS)('a registered service that extends $name', ({ folder, isWr
         extend: (PrismaClient: new () => Prisma) => unknown,
       ): Promise<typeof prisma>;
     };
-    const client = await tools.openPrisma(
-      url,
-      4,
-      (PrismaClient) => (Service ??= defineService(PrismaClient, isWrapped)),
-    );
+    const client = await tools.openPrisma(url, 4, (PrismaClient) => (Service ??= defineService(PrismaClient)));
     opened.push(client);
     await client.$queryRawUnsafe('SELECT 1');
     return client;
@@ -89,9 +81,7 @@ describe.each(SETUPS)('a registered service that extends $name', ({ folder, isWr
         ...(isSerializable && { isolationLevel: 'Serializable' }),
       }),
   }));
-  // Prisma lists the getter `self` among the properties to copy, which needs a setter.
-  const copyOf = (client: Prisma): Prisma =>
-    Object.assign(Object.create(Service!.prototype, { self: { writable: true } }) as object, client);
+  const copyOf = (client: Prisma): Prisma => Object.assign(Object.create(Service!.prototype) as object, client);
   const runOn = (client: Prisma, work: () => Promise<unknown>) =>
     locks().using('key', (lease) => fencedTransaction(prismaTransactions(client), lease, work));
 
@@ -99,8 +89,6 @@ describe.each(SETUPS)('a registered service that extends $name', ({ folder, isWr
     ['a model in a field', () => prisma.saved.update(increment(1))],
     ['its own method', () => prisma.addInMethod()],
     ['its own arrow function', () => prisma.addInArrow()],
-    // In a getter of its own class, Prisma has no models.
-    ['its own getter', () => add(1, isWrapped ? prisma.self : prisma)],
     ['a call on super', () => prisma.addWithSuper()],
     ['a fluent call', () => add(1).orders()],
     ['raw SQL', () => prisma.$executeRaw`UPDATE accounts SET balance = balance + 1 WHERE id = ${1}`],
@@ -221,7 +209,11 @@ describe.each(SETUPS)('a registered service that extends $name', ({ folder, isWr
     expect(await bank.balances()).toEqual(UNCHANGED);
   });
 
-  it('refuses an instance in place of the class', () => {
-    expect(() => joinTransactions(prisma as never)).toThrow(/needs the class PrismaClient/);
+  it('is refused by joinTransactions(), and so is its class', () => {
+    const advice = /needs an instance of the Pool of pg.*register it with prismaTransactions/;
+    // @ts-expect-error: only a pool is accepted
+    expect(() => joinTransactions(prisma)).toThrow(advice);
+    // @ts-expect-error: only a pool is accepted
+    expect(() => joinTransactions(Service!)).toThrow(advice);
   });
 });

@@ -14,7 +14,6 @@ import {
   type Prisma,
   rollBack,
   run,
-  unwrapped,
   usePrisma,
   VERSIONS,
 } from './joined.fixture.js';
@@ -179,17 +178,10 @@ describe.each(VERSIONS)('joined Prisma %i', (version, folder) => {
     const bypassOn = (client: Prisma) => client.$transaction([client.$queryRawUnsafe(BYPASS)]);
     const refusal = refusalOf('fencing-prisma-setting');
 
-    it('is refused only if the method of an extension may have made it', async () => {
-      await run(prisma, () => bypassOn(prisma));
+    it('is refused, because the method of an extension may have made it', async () => {
       const extended = prisma.$extends({ model: { account: { update: () => bypassOn(prisma) } } });
       await expect(run(prisma, () => add(extended))).rejects.toMatchObject(refusal);
-    });
-
-    it('is refused without joinTransactions(), because an extension may precede the registration', async () => {
-      const plain = await open(undefined, unwrapped);
-      const extended = plain.$extends({ model: { account: { update: () => bypassOn(plain) } } });
-      await expect(run(plain, () => add(extended))).rejects.toMatchObject(refusal);
-      await run(plain, () => plain.$queryRawUnsafe(BYPASS).then(() => add(plain)));
+      await run(prisma, () => prisma.$queryRawUnsafe(BYPASS).then(() => add(prisma)));
       expect(await bank.balances()).toEqual([101, 100, 100]);
     });
   });
@@ -235,33 +227,19 @@ describe.each(VERSIONS)('joined Prisma %i', (version, folder) => {
     expect(await bank.balances()).toEqual(UNCHANGED);
   });
 
-  it("skips a service's own $transaction() for a nested transaction", async () => {
+  it("refuses a nested transaction to which the service's own $transaction() adds an isolation level", async () => {
     const service = await open(
-      (Joined) =>
-        class extends Joined {
+      (Base) =>
+        class extends Base {
           override $transaction<T>(work: (tx: Prisma) => PromiseLike<T>, options?: object): Promise<T> {
             return super.$transaction(work, { isolationLevel: 'ReadCommitted', ...options });
           }
         },
     );
-    for (const client of [service, service.$extends({})]) await run(client, () => client.$transaction((tx) => add(tx)));
-    expect(await bank.balances()).toEqual([102, 100, 100]);
-  });
-
-  it("runs a service's getters on an extended client, and on the copy that forwardRef() makes", async () => {
-    let prototype = {};
-    const service = await open((Joined) => {
-      class Service extends Joined {
-        get accounts() {
-          return this.account;
-        }
-      }
-      ({ prototype } = Service);
-      return Service;
-    });
-    const copy = Object.assign(Object.create(prototype) as object, service);
-    for (const client of [copy, service.$extends({}) as typeof service])
-      await rollBack(client, () => client.accounts.delete({ where: { id: 1 } }));
+    for (const client of [service, service.$extends({})]) {
+      const call = run(client, () => client.$transaction((tx) => add(tx)));
+      await expect(call).rejects.toThrow('cannot set an isolation level');
+    }
     expect(await bank.balances()).toEqual(UNCHANGED);
   });
 });

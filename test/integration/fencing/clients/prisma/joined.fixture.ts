@@ -1,5 +1,5 @@
 import { AsyncResource } from 'node:async_hooks';
-import { fencedTransaction, joinTransactions, prismaTransactions } from 'nestjs-locked/fencing';
+import { fencedTransaction, prismaTransactions } from 'nestjs-locked/fencing';
 import { createLocker } from '../../../../support/fencing/leases.fixture.js';
 import { importTool } from '../../../../support/fencing/open-client.mjs';
 import { DECLINED } from '../describe-joining.js';
@@ -28,12 +28,6 @@ export const VERSIONS = [
   [7, 'prisma'],
   [6, 'prisma-6'],
 ] as const;
-export const unwrapped = <Base>(Base: Base): Base => Base;
-/** Each version, both as it is and with `joinTransactions()`. */
-export const SETUPS = VERSIONS.flatMap(([version, folder]) => [
-  { name: `Prisma ${version}`, folder, isWrapped: false },
-  { name: `joinTransactions(PrismaClient) of Prisma ${version}`, folder, isWrapped: true },
-]);
 export const ORDERS = { orders: 'CREATE TABLE orders (id int PRIMARY KEY, owner int)' };
 
 export const add = (on: Prisma, id = 1) => on.account.update({ where: { id }, data: { balance: { increment: 1 } } });
@@ -52,17 +46,14 @@ export async function rollBack(registered: Prisma, work: (tx: Prisma) => Promise
   await expect(run(registered, (tx) => work(tx).then(() => Promise.reject(DECLINED)))).rejects.toBe(DECLINED);
 }
 
-/** Returns a function that opens a client until the end of the test. `define` receives the joined class. */
+/** Returns a function that opens a client until the end of the test. `define` receives the class `PrismaClient`. */
 export function usePrisma(folder: string, bank: { readonly url: string }) {
   const opened: Prisma[] = [];
   afterEach(() => Promise.all(opened.splice(0).map((client) => client.$disconnect())));
 
-  return async <T extends Prisma = Prisma>(
-    define = (Joined: PrismaClass) => Joined as new () => T,
-    join: (Base: PrismaClass) => PrismaClass = joinTransactions,
-  ): Promise<T> => {
+  return async <T extends Prisma = Prisma>(define = (Base: PrismaClass) => Base as new () => T): Promise<T> => {
     const tools = (await importTool(`${folder}/open-prisma.mjs`)) as { openPrisma(...args: unknown[]): Promise<T> };
-    const client = await tools.openPrisma(bank.url, 4, (Base: PrismaClass) => define(join(Base)));
+    const client = await tools.openPrisma(bank.url, 4, define);
     opened.push(client);
     return client;
   };

@@ -4,7 +4,7 @@ import { allowWarnings } from '../../../../support/allow-warnings.js';
 import { useBank } from '../../../../support/fencing/bank.fixture.js';
 import { refusalOf } from '../../../../support/refusal-of.js';
 import { UNCHANGED } from '../describe-joining.js';
-import { add, run, unwrapped, usePrisma, VERSIONS } from './joined.fixture.js';
+import { add, run, usePrisma, VERSIONS } from './joined.fixture.js';
 
 allowWarnings(/This version of Prisma has no/);
 
@@ -24,7 +24,7 @@ describe.each(VERSIONS)('a registered client of Prisma %i', (_, folder) => {
   it.each(['_originalClient', '_createPrismaPromise', '_requestHandler', '_extensions', '_engine'])(
     'is refused before BEGIN if it has no %s',
     async (name) => {
-      const prisma = await open(undefined, unwrapped);
+      const prisma = await open();
       const begin = jest.spyOn(prisma, '$transaction').mockRejectedValue(new Error('BEGIN'));
       const call = run(hide(prisma, name), () => add(prisma));
 

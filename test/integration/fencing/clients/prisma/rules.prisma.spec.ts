@@ -3,5 +3,5 @@ import { registeredClient, useSqlDatabase } from '../../../../support/fencing/ru
 
 const database = useSqlDatabase('postgres');
 
-for (const name of ['Prisma', 'Prisma and joinTransactions', 'Prisma and nestjs-cls', 'Prisma 6'])
+for (const name of ['Prisma', 'Prisma with joined queries', 'Prisma and nestjs-cls', 'Prisma 6'])
   describeFencedTransaction(registeredClient(name, database));

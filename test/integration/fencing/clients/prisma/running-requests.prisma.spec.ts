@@ -3,7 +3,7 @@ import { allowWarnings } from '../../../../support/allow-warnings.js';
 import { withSql } from '../../../../support/clients/with-sql.js';
 import { ENGINES, useBank } from '../../../../support/fencing/bank.fixture.js';
 import { DECLINED, UNCHANGED } from '../describe-joining.js';
-import { ORDERS, type Prisma, type PrismaClass, run, usePrisma } from './joined.fixture.js';
+import { ORDERS, type Prisma, run, usePrisma } from './joined.fixture.js';
 
 // The callbacks fail on purpose while a write is running.
 allowWarnings(/failed while one of its writes was still running/);
@@ -17,11 +17,10 @@ describe.each([...ENGINES.map((engine) => ['prisma', engine] as const), ['prisma
   (folder, engine) => {
     const bank = useBank(engine, ORDERS);
     const open = usePrisma(folder, bank);
-    const openPlain = () => open(undefined, (Base: PrismaClass) => Base);
     const listOrders = () => withSql(bank.adminUrl, (query) => query('SELECT id FROM orders'));
 
     it.each(['the joined client', 'tx'])('on %s is not stored if a lookup beside it fails', async (target) => {
-      const prisma = await (target === 'tx' ? openPlain() : open());
+      const prisma = await open();
       for (let id = 1; id <= 10; id++) {
         let branches: Promise<unknown>[] = [];
         const call = run(prisma, (tx) => {
@@ -35,7 +34,7 @@ describe.each([...ENGINES.map((engine) => ['prisma', engine] as const), ['prisma
     });
 
     it('is not stored, and does not delay the rollback, if workers keep sending more', async () => {
-      const prisma = await openPlain();
+      const prisma = await open();
       let count = 0;
       let workers: Promise<unknown> | undefined;
       const work = async (tx: Prisma) => {
@@ -52,7 +51,7 @@ describe.each([...ENGINES.map((engine) => ['prisma', engine] as const), ['prisma
     });
 
     it('is complete at COMMIT if the method has left it running', async () => {
-      const prisma = await openPlain();
+      const prisma = await open();
       let left: Promise<unknown> | undefined;
       await run(prisma, (tx) => Promise.resolve(void (left = order(tx, 1).then())));
       expect([await listOrders(), await bank.balances()]).toEqual([[{ id: 1 }], [99, 100, 100]]);
@@ -62,7 +61,7 @@ describe.each([...ENGINES.map((engine) => ['prisma', engine] as const), ['prisma
     // Prisma 6 has no nested transactions.
     if (folder === 'prisma')
       it('is undone with a savepoint that fails beside it', async () => {
-        await run(await openPlain(), async (tx) => {
+        await run(await open(), async (tx) => {
           let left: Promise<unknown> | undefined;
           const failing = tx.$transaction((inner) => {
             left = Promise.allSettled([order(inner, 1)]);

@@ -14,7 +14,6 @@ describe.each(VERSIONS)("a test's stub of $queryRawUnsafe() on Prisma %i", (_, f
 
   it.each([
     ['a joined client', openJoined],
-    ['a client without joinTransactions()', () => open(defineService, (Base) => Base)],
     ['an extended client', async () => (await openJoined()).$extends({})],
   ])('does not answer the fencing check of %s', async (_, openClient) => {
     const prisma = await openClient();
