@@ -9,7 +9,8 @@ import { fencedTransaction, typeorm } from 'nestjs-locked/typeorm';
 import { DataSource } from 'typeorm';
 
 const [type, lockUrl, url] = process.argv.slice(2);
-const locks = new Locker(typeorm({ url: lockUrl }), { lease: 150, wait: '60s', handOver: false });
+const backend = typeorm({ dataSource: new DataSource({ type, url: lockUrl }) });
+const locks = new Locker(backend, { lease: 150, wait: '60s', handOver: false });
 const dataSource = await new DataSource({ type, url }).initialize();
 const outcome = { grants: 0, unfenced: 0, fenced: 0, rejected: 0, lost: 0, unknown: 0 };
 

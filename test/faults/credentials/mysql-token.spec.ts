@@ -3,13 +3,13 @@ import { readFile } from 'node:fs/promises';
 import type { AddressInfo, Server } from 'node:net';
 import { join } from 'node:path';
 import { mysql } from '../../../lib/backends/sql/mysql/index.js';
-import { typeorm } from '../../../lib/backends/typeorm/index.js';
 import { Locker } from '../../../lib/core/index.js';
 import { CertificateAuthority } from '../../support/security/certificate-authority.js';
 import { type SqlServer, startMariadb } from '../../support/servers/sql-server.js';
 import { getFailure, inspectDeeply } from './failures.js';
 import { type ClearLogin, createIamRelay } from './iam.relay.js';
 import { SqlAccount } from './sql.account.js';
+import { typeormAt } from '../../support/clients/typeorm-at.js';
 
 let mariadb: SqlServer;
 let authority: CertificateAuthority;
@@ -40,7 +40,7 @@ afterAll(async () => {
 
 describe.each([
   ['mysql()', mysql],
-  ['typeorm()', typeorm],
+  ['typeorm()', typeormAt],
 ])('%s with an imitation of the IAM login of Amazon RDS', (_, createBackend) => {
   let opened: Locker | undefined;
 

@@ -2,13 +2,13 @@ import { jest } from '@jest/globals';
 import { Pool } from 'pg';
 import { mysql } from '../../../lib/backends/sql/mysql/index.js';
 import { postgres } from '../../../lib/backends/sql/postgres/index.js';
-import { typeorm } from '../../../lib/backends/typeorm/index.js';
 import { Locker } from '../../../lib/core/index.js';
 import { systemClock } from '../../../lib/core/time/clock.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { startMariadb, startPostgres } from '../../support/servers/sql-server.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { SqlAccount } from './sql.account.js';
+import { typeormAt } from '../../support/clients/typeorm-at.js';
 
 /** Allows two calls per 200 ms, and a few before the first failure. A slow machine only lowers the rate. */
 const MAX_CALLS_PER_SECOND = 15;
@@ -26,7 +26,7 @@ async function failOperations(locker: Locker): Promise<void> {
 it('calls `credentials` only a few times a second while MariaDB is dead, and then uses the new password', async () => {
   const server = await startMariadb();
   const account = await SqlAccount.create(server.adminUrl);
-  const clients = [mysql, typeorm].flatMap((createBackend) =>
+  const clients = [mysql, typeormAt].flatMap((createBackend) =>
     [true, false].map((wasConnected) => {
       const credentials = jest.fn(() => account.login);
       return { wasConnected, credentials, locker: new Locker(createBackend({ url: account.url, credentials })) };

@@ -2,6 +2,7 @@
 // observe the notifications and the session locks. Each Locker has its own connections, and stands for a process.
 import { jest } from '@jest/globals';
 import pg from 'pg';
+import { DataSource } from 'typeorm';
 import { isBusy, type Lease, type Locker } from '../../../lib/core/index.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
 import { type Engine, SqlFixture } from '../../support/fixtures/sql.fixture.js';
@@ -33,7 +34,8 @@ describe('waiters in a mixed fleet', () => {
 
   async function connect(version: Version): Promise<Locker> {
     const [core, { typeorm }] = [await loaders[version]('core'), await loaders[version]('backends/typeorm')];
-    const locker = new core.Locker(typeorm({ url: fixture.server.url }));
+    const dataSource = new DataSource({ type: fixture.server.engine, url: fixture.server.url });
+    const locker = new core.Locker(typeorm({ dataSource }));
     lockers.push(locker);
     await locker.ping();
     return locker;

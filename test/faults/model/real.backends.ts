@@ -1,11 +1,11 @@
 import { redis } from '../../../lib/backends/redis/index.js';
-import { typeorm } from '../../../lib/backends/typeorm/index.js';
 import { zookeeper } from '../../../lib/backends/zookeeper/index.js';
 import { type Engine, SqlFixture } from '../../support/fixtures/sql.fixture.js';
 import { LockFile } from '../../support/fixtures/sqlite-lock-file.js';
 import { RedisFixture } from '../../support/fixtures/redis.fixture.js';
 import { ZookeeperFixture } from '../../support/fixtures/zookeeper.fixture.js';
 import type { RealBackend } from './real.model.js';
+import { typeormAt } from '../../support/clients/typeorm-at.js';
 
 const SESSION_MS = 1_000;
 
@@ -13,7 +13,7 @@ async function startSqlBackend(engine: Engine): Promise<RealBackend> {
   const fixture = await SqlFixture.start(engine, { config: { max_connections: '300' } });
   return {
     url: fixture.server.url,
-    open: (url) => typeorm({ url: url ?? '' }),
+    open: (url) => typeormAt({ url: url ?? '' }),
     leftovers: () => fixture.countHeld(),
     stop: () => fixture.stop(),
   };

@@ -1,10 +1,10 @@
-import { typeorm } from '../../../lib/backends/typeorm/index.js';
 import { Locker } from '../../../lib/core/index.js';
 import { createLockTables } from '../../support/fixtures/sql.fixture.js';
 import { LOCKER } from '../../support/servers/sql-accounts.js';
 import type { SqlReplication } from '../../support/servers/sql-replication.js';
 import type { SqlServer } from '../../support/servers/sql-server.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
+import { typeormAt } from '../../support/clients/typeorm-at.js';
 
 const POOL_SIZE = 5;
 /**
@@ -21,7 +21,7 @@ export function useLockers(): (url: string) => Locker {
   const lockers: Locker[] = [];
   afterEach(() => Promise.all(lockers.splice(0).map((locker) => locker.close({ drain: 0 }))));
   return (url) => {
-    const locker = new Locker(typeorm({ url }));
+    const locker = new Locker(typeormAt({ url }));
     lockers.push(locker);
     return locker;
   };

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
-import { typeorm } from '../../../lib/backends/typeorm/index.js';
 import { SqlFixture } from '../../support/fixtures/sql.fixture.js';
 import { acquireOrFail } from '../../support/fixtures/sqlite-lock-file.js';
+import { typeormAt } from '../../support/clients/typeorm-at.js';
 
 const SHARED_REQUEST = { key: 'catalog', mode: 'shared', leaseMs: 60_000 } as const;
 
@@ -16,7 +16,7 @@ describe('mariadb: the marks table for shared locks', () => {
 
   it('is required by the first shared holder, but not by an exclusive holder', async () => {
     await fixture.sql('DROP TABLE nestjs_locked_marks');
-    const backend = typeorm({ url: fixture.server.url });
+    const backend = typeormAt({ url: fixture.server.url });
     const missing = {
       unprepared: true,
       message: expect.stringMatching(/marks table `nestjs_locked_marks` does not exist.*CreateMarks/),
@@ -29,7 +29,7 @@ describe('mariadb: the marks table for shared locks', () => {
 
   it('reports a column that is too short for the shared holders', async () => {
     await fixture.sql('ALTER TABLE nestjs_locked_marks MODIFY mark varchar(1000) CHARACTER SET ascii NOT NULL');
-    const backend = typeorm({ url: fixture.server.url });
+    const backend = typeormAt({ url: fixture.server.url });
     const share = async () => acquireOrFail(backend, { ...SHARED_REQUEST, owner: randomUUID() });
     const first = await share();
     const others = Promise.all(Array.from({ length: 30 }, share));
@@ -39,7 +39,7 @@ describe('mariadb: the marks table for shared locks', () => {
   });
 
   it('keeps one row per key, which expires a day after the last holder', async () => {
-    const backend = typeorm({ url: fixture.server.url });
+    const backend = typeormAt({ url: fixture.server.url });
     const shares = [
       await acquireOrFail(backend, SHARED_REQUEST),
       await acquireOrFail(backend, SHARED_REQUEST),

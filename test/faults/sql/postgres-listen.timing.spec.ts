@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
+import { DataSource } from 'typeorm';
 import { SqlFixture } from '../../support/fixtures/sql.fixture.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { startPgBouncer } from '../../support/servers/pg-bouncer.js';
@@ -122,7 +123,7 @@ describe('postgres: waking waiters', () => {
     const { hostname: host, port, username, password } = new URL(fixture.server.url);
     const driverOptions = { type: 'postgres', host, port: Number(port), username, database: 'locked' } as const;
     const connection = { ...driverOptions, password: () => Promise.resolve(password) };
-    const options = { connection, listen: `postgres://${host}:${port}/locked` };
+    const options = { dataSource: new DataSource(connection), listen: `postgres://${host}:${port}/locked` };
     const untilListening = () =>
       pollUntil('the waiter is listening', async () => (await getListenerPids(fixture)).length >= 1).then(() =>
         pause(1_000),

@@ -1,7 +1,6 @@
 import { Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { jest } from '@jest/globals';
-import { typeorm } from '../../../lib/backends/typeorm/index.js';
 import { getDriverTimeoutMs } from '../../../lib/backends/sql/pool/server.js';
 import { Locker, type LockerOptions } from '../../../lib/core/index.js';
 import { systemClock } from '../../../lib/core/time/clock.js';
@@ -9,6 +8,7 @@ import { type Engine, SqlFixture } from '../../support/fixtures/sql.fixture.js';
 import type { Toxic } from '../../support/proxy/toxic.js';
 import { firstInQuickRun } from '../../support/rounds.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
+import { typeormAt } from '../../support/clients/typeorm-at.js';
 
 const POOL_SIZE = 5;
 /** An operation timeout that leaves 2 s for a stall, in tests whose call needs about half of it. */
@@ -63,7 +63,7 @@ describe.each(ENGINES)('%s: connections that are dropped silently', (engine) => 
 
   async function openFullPool(options?: LockerOptions) {
     const proxy = await fixture.proxy();
-    const locker = new Locker(typeorm({ url: proxy.url }), options);
+    const locker = new Locker(typeormAt({ url: proxy.url }), options);
     lockers.push(locker);
     await pollUntil('all connections are open', async () => {
       await Promise.all(Array.from({ length: POOL_SIZE }, () => locker.jobStatus('job')));

@@ -2,6 +2,7 @@
 import { createServer, connect } from 'node:net';
 import { Locker } from 'nestjs-locked/core';
 import { typeorm } from 'nestjs-locked/typeorm';
+import { DataSource } from 'typeorm';
 
 const target = new URL(process.argv[2]);
 let isFrozen = false;
@@ -16,7 +17,8 @@ proxy.unref();
 const url = new URL(target);
 url.port = String(proxy.address().port);
 
-const locks = new Locker(typeorm({ url: url.href }));
+const dataSource = new DataSource({ type: url.protocol === 'postgres:' ? 'postgres' : 'mariadb', url: url.href });
+const locks = new Locker(typeorm({ dataSource }));
 await Promise.all([1, 2, 3, 4, 5].map((n) => locks.using(`warm ${n}`, () => undefined)));
 isFrozen = true;
 locks.tryAcquire('frozen').catch(() => undefined);

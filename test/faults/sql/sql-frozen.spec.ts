@@ -1,13 +1,13 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CLOSE_TIMEOUT_MS, getDriverTimeoutMs } from '../../../lib/backends/sql/pool/server.js';
-import { typeorm } from '../../../lib/backends/typeorm/index.js';
 import { isLockError, Locker } from '../../../lib/core/index.js';
 import { ensureConnected } from '../../support/clients/ensure-connected.js';
 import { type Engine, SqlFixture } from '../../support/fixtures/sql.fixture.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { runNode } from '../../support/processes/run-node.js';
 import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
+import { typeormAt } from '../../support/clients/typeorm-at.js';
 
 const OPTIONS = { lease: 10_000, wait: 0 };
 
@@ -92,7 +92,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: frozen connections', (engine
   it.concurrent('close() ends a statement that is waiting for its reply', async () => {
     const proxy = await fixture.proxy();
     // Longer than the test's timeout, so that only close() can end the statement.
-    const locker = new Locker(typeorm({ url: proxy.url }), { operationTimeout: '5m' });
+    const locker = new Locker(typeormAt({ url: proxy.url }), { operationTimeout: '5m' });
     await locker.ping();
     const sent = new Promise<void>((resolve) => {
       proxy.filter(() => {

@@ -1,6 +1,6 @@
-import { typeorm } from '../../../lib/backends/typeorm/index.js';
 import { SqlFixture } from '../../support/fixtures/sql.fixture.js';
 import { FakeSupavisor } from '../../support/servers/fake-supavisor.js';
+import { typeormAt } from '../../support/clients/typeorm-at.js';
 
 const TRANSIENT_ERRORS = [
   '(EMAXCONN) max client connections reached, limit: 200',
@@ -32,7 +32,7 @@ describe('postgres: behind a fake Supavisor (the Supabase pooler) that refuses c
 
   /** Runs the startup check, as a starting application does. */
   async function start(): Promise<unknown> {
-    const backend = typeorm({ url: pooler.url });
+    const backend = typeormAt({ url: pooler.url });
     try {
       await backend.ping();
       return 'started';

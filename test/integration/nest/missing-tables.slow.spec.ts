@@ -16,6 +16,7 @@ import { LockFile } from '../../support/fixtures/sqlite-lock-file.js';
 import { boot } from '../../support/nest/application.js';
 import { LocksModule } from '../../support/nestjs-locks/index.js';
 import { startSqlDatabase } from '../../support/servers/sql-database.js';
+import { typeormAt } from '../../support/clients/typeorm-at.js';
 
 @Injectable()
 class Shop {
@@ -168,7 +169,7 @@ describe.each(['postgres', 'mariadb', 'sqlite'] as const)('%s: a database with o
     it("causes the advice to set the backend's schema if the table is in another one", async () => {
       await dataSource.query('CREATE SCHEMA shop; ALTER TABLE nestjs_locked SET SCHEMA shop');
       const ping = async (url: string) => {
-        const backend = typeorm({ url });
+        const backend = typeormAt({ url });
         try {
           await backend.ping();
         } finally {

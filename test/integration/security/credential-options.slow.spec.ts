@@ -37,20 +37,25 @@ const SOURCES: Readonly<Record<string, (port: number) => unknown>> = {
   "a quorum of the user's clients": (port) =>
     redisQuorum([port, 1, 2].map((nodePort) => ({ client: createClient(nodePort) }))),
   'a connection to PostgreSQL': (port) =>
-    typeorm({ connection: { type: 'postgres', host, port, username, password, database: 'x' } }),
+    typeorm({ dataSource: new DataSource({ type: 'postgres', host, port, username, password, database: 'x' }) }),
   'the URL of a connection': (port) =>
-    typeorm({ connection: { type: 'postgres', url: `postgres://u:${SECRETS.plain}@${host}:${port}/x` } }),
+    typeorm({
+      dataSource: new DataSource({ type: 'postgres', url: `postgres://u:${SECRETS.plain}@${host}:${port}/x` }),
+    }),
   'a TLS key for PostgreSQL': (port) =>
-    typeorm({ connection: { type: 'postgres', host, port, password, database: 'x', ssl: secureContext } }),
-  'a DataSource': (port) => typeorm({ dataSource: createDataSource(port) }),
+    typeorm({
+      dataSource: new DataSource({ type: 'postgres', host, port, password, database: 'x', ssl: secureContext }),
+    }),
+  'the options of a DataSource in place of it': (port) =>
+    typeorm({ connection: createDataSource(port).options } as never),
   'a TLS key for MariaDB': (port) =>
-    typeorm({ connection: { type: 'mariadb', host, port, password, database: 'x', ssl: { key } } }),
+    typeorm({ dataSource: new DataSource({ type: 'mariadb', host, port, password, database: 'x', ssl: { key } }) }),
   'a connection with replication': (port) =>
     typeorm({
-      connection: {
+      dataSource: new DataSource({
         type: 'mysql',
         replication: { master: { host, port, username, password, database: 'x' }, slaves: [{ host, port, password }] },
-      },
+      }),
     }),
   'the key of an encrypted file': () =>
     typeorm({
@@ -62,7 +67,7 @@ const SOURCES: Readonly<Record<string, (port: number) => unknown>> = {
       }),
     }),
   'a connection to an unsupported database': (port) =>
-    typeorm({ connection: { type: 'oracle', host, port, username, password } as never }),
+    typeorm({ dataSource: { options: { type: 'oracle', host, port, username, password } } as never }),
   'an unknown sqlite() option': () => sqlite({ file: './x.db', password } as never),
 };
 

@@ -68,17 +68,7 @@ async function acquireAndRelease(method: 'acquire' | 'tryAcquire', options: unkn
   await lease?.release();
 }
 
-const TYPEORM_OPTIONS = [
-  'dataSource',
-  'connection',
-  'url',
-  'table',
-  'schema',
-  'createTable',
-  'poolSize',
-  'listen',
-  'onWarning',
-];
+const TYPEORM_OPTIONS = ['dataSource', 'table', 'schema', 'createTable', 'poolSize', 'listen', 'onWarning'];
 const MYSQL_OPTIONS = ['url', 'pool', 'table', 'createTable', 'poolSize', 'onWarning'];
 const POSTGRES_OPTIONS = [...MYSQL_OPTIONS, 'schema', 'listen'];
 const STORE_OPTIONS = ['url', 'client', 'idleTtl', 'maxPollInterval'];

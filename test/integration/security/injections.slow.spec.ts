@@ -1,8 +1,12 @@
 /*
  * Hostile strings are tried wherever a name becomes part of SQL.
  */
+import { DataSource } from 'typeorm';
 import { fenceTableDdl } from '../../../lib/fencing/index.js';
+import { mysql } from '../../../lib/backends/sql/mysql/index.js';
+import { postgres } from '../../../lib/backends/sql/postgres/index.js';
 import { sqlite } from '../../../lib/backends/sql/sqlite/index.js';
+import { openSqliteUrl } from '../../../lib/backends/sql/sqlite/sqlite.url.js';
 import { lockTableDdl, markTableDdl, typeorm } from '../../../lib/backends/typeorm/index.js';
 import { zookeeper } from '../../../lib/backends/zookeeper/index.js';
 import { Locker, LockOptionsError } from '../../../lib/core/index.js';
@@ -67,12 +71,12 @@ const CONNECTION = { type: 'postgres', host: '127.0.0.1', database: 'x' } as con
 /** Every option that takes the name of a table or a schema, which becomes SQL text. */
 const NAME_OPTIONS: Readonly<Record<string, (name: string) => unknown>> = {
   'a lock file': (table) => sqlite({ file: './x.db', table }),
-  'the URL of a lock file': (table) => typeorm({ url: `sqlite:./x.db?table=${encodeURIComponent(table)}` }),
-  'a URL': (table) => typeorm({ url: `mysql://h/x?table=${encodeURIComponent(table)}` }),
-  'the schema in a URL': (schema) => typeorm({ url: `postgres://h/x?schema=${encodeURIComponent(schema)}` }),
-  options: (table) => typeorm({ connection: CONNECTION, table }),
-  'the schema in options': (schema) => typeorm({ connection: CONNECTION, schema }),
-  'the schema of a connection': (schema) => typeorm({ connection: { ...CONNECTION, schema } }),
+  'the URL of a lock file': (table) => openSqliteUrl(`sqlite:./x.db?table=${encodeURIComponent(table)}`),
+  'a URL': (table) => mysql({ url: `mysql://h/x?table=${encodeURIComponent(table)}` }),
+  'the schema in a URL': (schema) => postgres({ url: `postgres://h/x?schema=${encodeURIComponent(schema)}` }),
+  options: (table) => typeorm({ dataSource: new DataSource(CONNECTION), table }),
+  'the schema in options': (schema) => typeorm({ dataSource: new DataSource(CONNECTION), schema }),
+  'the schema of a connection': (schema) => typeorm({ dataSource: new DataSource({ ...CONNECTION, schema }) }),
   'the lock table DDL': (table) => lockTableDdl('postgres', table),
   'the schema in the lock table DDL': (schema) => lockTableDdl('postgres', 'locks', schema),
   'the schema in the marks table DDL': (schema) => markTableDdl('postgres', 'locks', schema),

@@ -11,6 +11,7 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { createServer } from 'node:tls';
 import { promisify } from 'node:util';
+import { DataSource } from 'typeorm';
 import { loadBackend } from '../../../lib/backends/backend.loader.js';
 import { redis } from '../../../lib/backends/redis/index.js';
 import { lockTableDdl, typeorm } from '../../../lib/backends/typeorm/index.js';
@@ -211,7 +212,9 @@ describe('TLS certificates are verified unless the user opts out', () => {
     try {
       await server.createTable(lockTableDdl('postgres'), 'nestjs_locked');
       const connect = (host: string, ssl: object): LockBackend =>
-        typeorm({ connection: { type: 'postgres', host, port: server.port, ...LOCKER, database: DATABASE, ssl } });
+        typeorm({
+          dataSource: new DataSource({ type: 'postgres', host, port: server.port, ...LOCKER, database: DATABASE, ssl }),
+        });
       expect(await tryLock(connect('localhost', { ca }))).toBe('done');
       expect(await tryLock(connect('localhost', { ca: wrongCa }))).toMatchObject(BACKEND_ERROR);
       expect(await tryLock(connect('127.0.0.1', { ca }))).toMatchObject(BACKEND_ERROR);
@@ -241,7 +244,9 @@ describe('TLS certificates are verified unless the user opts out', () => {
       } as const;
       const [url] = fixture.server.url.replace('127.0.0.1', 'localhost').split('?');
       const lease = await fixture.locker().acquire('order', { lease: 30_000 });
-      const waiting = fixture.locker({ connection, listen: url }).acquire('order', { wait: 20_000 });
+      const waiting = fixture
+        .locker({ dataSource: new DataSource(connection), listen: url })
+        .acquire('order', { wait: 20_000 });
       let listening: Record<string, unknown>[] = [];
       await pollUntil('the LISTEN connection is open', async () => {
         listening = await fixture.sql(

@@ -3,6 +3,7 @@ import { jest } from '@jest/globals';
 import * as ioredis from 'ioredis';
 import mysql2 from 'mysql2';
 import { createClient } from 'redis';
+import { DataSource } from 'typeorm';
 import { redis, redisQuorum } from '../../../lib/backends/redis/index.js';
 import { watchIoredisLogin } from '../../../lib/backends/redis/client/client.login.js';
 import { duplicateClient } from '../../../lib/backends/redis/client/ioredis.duplicate.js';
@@ -100,11 +101,13 @@ describe('the option `credentials`', () => {
   it('is refused on PostgreSQL, which has a `password` function', () => {
     const options = { url: POSTGRES_URL, credentials };
     expect(() => postgres(options)).toThrow(refusal('whose `password` is a function'));
-    expect(() => typeorm(options)).toThrow(refusal('whose `password` is a function'));
+    const dataSource = new DataSource({ type: 'postgres', url: POSTGRES_URL });
+    expect(() => typeorm({ dataSource, credentials })).toThrow(refusal('whose `password` is a function'));
   });
 
   it('is refused on SQLite', () => {
-    expect(() => typeorm({ url: 'sqlite:./locks.db', credentials })).toThrow(refusal('credentials'));
+    const dataSource = { options: { type: 'better-sqlite3', database: 'locks.db' } } as DataSource;
+    expect(() => typeorm({ dataSource, credentials })).toThrow(refusal('credentials'));
   });
 
   it("is refused with the user's Redis client", () => {

@@ -1,7 +1,6 @@
 import { loadBackend } from '../../../lib/backends/backend.loader.js';
 import { parseServerUrl } from '../../../lib/backends/sql/config/sql.url.js';
 import { postgres } from '../../../lib/backends/sql/postgres/index.js';
-import { typeorm } from '../../../lib/backends/typeorm/index.js';
 import { zookeeper } from '../../../lib/backends/zookeeper/index.js';
 
 // These tests only parse URLs. A backend does not connect before its first request.
@@ -22,7 +21,6 @@ describe.each(['postgres', 'postgresql', 'mysql', 'mariadb'])('a %s:// URL', (sc
   ])('with the hosts %s is refused', async (address) => {
     for (const url of [`${scheme}://${address}`, `${scheme}://app:canary@${address}`]) {
       await expect(loadBackend(url)).rejects.toThrow(SINGLE_HOST);
-      expect(() => typeorm({ url })).toThrow(SINGLE_HOST);
     }
   });
 

@@ -4,7 +4,6 @@ import { parseRedisUrl } from '../../../lib/backends/redis/client/redis.url.js';
 import { redis, redisQuorum } from '../../../lib/backends/redis/index.js';
 import { parseServerUrl } from '../../../lib/backends/sql/config/sql.url.js';
 import { postgres } from '../../../lib/backends/sql/postgres/index.js';
-import { typeorm } from '../../../lib/backends/typeorm/index.js';
 import { zookeeper } from '../../../lib/backends/zookeeper/index.js';
 import { parseZookeeperUrl } from '../../../lib/backends/zookeeper/zookeeper.url.js';
 
@@ -34,12 +33,10 @@ describe.each([
     const url = pad('postgres://127.0.0.1/shop');
     const backends = [
       postgres({ url, listen: url }),
-      typeorm({ url }),
-      typeorm({ url: pad('sqlite:./locks.db?table=locks') }),
       redis({ url: pad('redis://127.0.0.1/0') }),
       zookeeper({ url: pad('zookeeper://127.0.0.1/shop') }),
     ];
-    expect(backends.map(({ name }) => name)).toEqual(['postgres', 'postgres', 'sqlite', 'redis', 'zookeeper']);
+    expect(backends.map(({ name }) => name)).toEqual(['postgres', 'redis', 'zookeeper']);
   });
 
   it('does not give a server two votes in a quorum', () => {

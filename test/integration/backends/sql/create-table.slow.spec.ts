@@ -1,12 +1,13 @@
 import { type LockModuleOptions, LockService } from 'nestjs-locked';
 import { postgres } from 'nestjs-locked/postgres';
-import { lockTableDdl, markTableDdl, typeorm } from 'nestjs-locked/typeorm';
+import { lockTableDdl, markTableDdl } from 'nestjs-locked/typeorm';
 import { runCli } from '../../../support/cli/cli-process.js';
 import { LockFile } from '../../../support/fixtures/sqlite-lock-file.js';
 import { boot } from '../../../support/nest/application.js';
 import { TcpProxy } from '../../../support/proxy/tcp-proxy.js';
 import { LOCKER } from '../../../support/servers/sql-accounts.js';
 import { type SqlServer, startSqlServer } from '../../../support/servers/sql-server.js';
+import { typeormAt } from '../../../support/clients/typeorm-at.js';
 
 /** The startup waits for the marks table for a share of this, so a stall of the machine does not decide a test. */
 const PATIENT = { operationTimeout: '30s' } as const;
@@ -42,7 +43,7 @@ describe.each(['postgres', 'mariadb'] as const)('createTable on %s, with only sh
   }, 60_000);
 
   it('creates it through TypeORM', async () => {
-    await lockOnce({ backend: typeorm({ url: server.adminUrl, table: 'orm', createTable: true }), ...PATIENT });
+    await lockOnce({ backend: typeormAt({ url: server.adminUrl, table: 'orm', createTable: true }), ...PATIENT });
     expect(await hasTable('orm_marks')).toBe(true);
   }, 60_000);
 
@@ -57,7 +58,7 @@ describe.each(['postgres', 'mariadb'] as const)('createTable on %s, with only sh
     await server.createTable(lockTableDdl(engine, 'roles'), 'roles');
     const grant = engine === 'postgres' ? 'CREATE ON SCHEMA public' : 'ALL ON roles_marks';
     await server.administer((query) => query(`GRANT ${grant} TO ${LOCKER.username}`));
-    const backend = typeorm({ url: server.url, table: 'roles', createTable: true });
+    const backend = typeormAt({ url: server.url, table: 'roles', createTable: true });
     try {
       await lockOnce({ backend: withCreateTable(server.adminUrl, 'roles'), ...PATIENT });
       backend.setOperationTimeout?.(30_000);
@@ -118,7 +119,7 @@ describe.each(['postgres', 'mariadb'] as const)('createTable on %s, with only sh
     await server.createTable(lockTableDdl(engine, 'denied'), 'denied');
     expect(await lockOnce({ backend: withCreateTable(server.url, 'denied') })).toBe('granted');
 
-    const backend = typeorm({ url: server.url, table: 'denied', createTable: true });
+    const backend = typeormAt({ url: server.url, table: 'denied', createTable: true });
     await expect(backend.marks!.read('job')).rejects.toThrow('this role may not create it');
     await backend.close!();
   }, 60_000);

@@ -127,7 +127,6 @@ describe.each(['Shop', 'order-service', '2024--EU', ''])('the PostgreSQL schema 
     const rivals = [
       postgres({ url }),
       postgres({ url, schema: '' }),
-      typeorm({ url, schema: '' }),
       typeorm({ dataSource }),
       typeorm({ dataSource, schema: '' }),
     ];

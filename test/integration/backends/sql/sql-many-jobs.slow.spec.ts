@@ -1,7 +1,7 @@
-import { typeorm } from '../../../../lib/backends/typeorm/index.js';
 import { Locker } from '../../../../lib/core/index.js';
 import { withSql } from '../../../support/clients/with-sql.js';
 import { type Engine, SqlFixture } from '../../../support/fixtures/sql.fixture.js';
+import { typeormAt } from '../../../support/clients/typeorm-at.js';
 
 /** A single tick, which is long past. */
 const SCHEDULE = { lastDue: () => 0, nextDue: () => undefined };
@@ -15,7 +15,7 @@ it.each<Engine>(['postgres', 'mariadb'])(
   '%s: jobs that are starting leave connections for other keys and for the health check',
   async (engine) => {
     const fixture = await SqlFixture.start(engine);
-    const locker = new Locker(typeorm({ url: fixture.server.url }), { heartbeat: false, operationTimeout: '1m' });
+    const locker = new Locker(typeormAt({ url: fixture.server.url }), { heartbeat: false, operationTimeout: '1m' });
     try {
       const jobs = Array.from({ length: 40 }, (_, i) => locker.job(`tenant ${String(i)}`, SCHEDULE));
       await locker.jobStatus('tenant 0');

@@ -1,10 +1,11 @@
 import { DataSource } from 'typeorm';
-import { CreateMarks1767225600002, lockTableDdl, typeorm } from '../../../../lib/backends/typeorm/index.js';
+import { CreateMarks1767225600002, lockTableDdl } from '../../../../lib/backends/typeorm/index.js';
 import { sqlite } from '../../../../lib/backends/sql/sqlite/index.js';
 import { SqliteDialect } from '../../../../lib/backends/sql/sqlite/sqlite.dialect.js';
 import { startPostgres } from '../../../support/servers/sql-server.js';
 import { LockFile } from '../../../support/fixtures/sqlite-lock-file.js';
 import { sqliteDriver } from '../../../support/clients/sqlite-engines.js';
+import { typeormAt } from '../../../support/clients/typeorm-at.js';
 
 describe('the marks table', () => {
   let file: LockFile;
@@ -51,7 +52,7 @@ describe('the marks table', () => {
     const server = await startPostgres();
     try {
       await server.createTable(lockTableDdl('postgres'), 'nestjs_locked');
-      const backend = typeorm({ url: server.url });
+      const backend = typeormAt({ url: server.url });
       await backend.ping();
       const missing = {
         unprepared: true,

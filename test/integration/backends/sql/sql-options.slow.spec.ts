@@ -1,5 +1,6 @@
 import { inspect } from 'node:util';
 import { DataSource, type DataSourceOptions } from 'typeorm';
+import { loadBackend } from '../../../../lib/backends/backend.loader.js';
 import {
   CreateLocks1767225600000,
   lockEntity,
@@ -8,6 +9,7 @@ import {
   type TypeOrmOptions,
 } from '../../../../lib/backends/typeorm/index.js';
 import { Locker } from '../../../../lib/core/index.js';
+import { typeormAt, type UrlOptions } from '../../../support/clients/typeorm-at.js';
 import { acquireOrFail, createAcquireRequest } from '../../../support/fixtures/sqlite-lock-file.js';
 import { type Engine, SqlFixture } from '../../../support/fixtures/sql.fixture.js';
 
@@ -24,10 +26,10 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: configuration', (engine) => 
 
   /** Runs the callback with a new backend, and always closes the backend afterwards. */
   async function withBackend<T>(
-    options: TypeOrmOptions,
+    options: UrlOptions | TypeOrmOptions,
     work: (backend: ReturnType<typeof typeorm>) => Promise<T>,
   ): Promise<T> {
-    const backend = typeorm(options);
+    const backend = 'url' in options ? typeormAt(options) : typeorm(options);
     try {
       return await work(backend);
     } finally {
@@ -35,20 +37,23 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: configuration', (engine) => 
     }
   }
 
-  it('uses the same locks whether it is given a URL, connection options or a DataSource', async () => {
+  it('uses the same locks as the backend for a URL, whether the DataSource has a URL or its parts', async () => {
     const { url } = fixture.server;
     const { hostname: host, port, username, password } = new URL(url);
     const connection = { type: engine, host, port: Number(port), username, password, database: 'locked' } as const;
     const dataSource = new DataSource(toDataSourceOptions(url));
-    await withBackend({ url }, async (one) => {
+    const one = await loadBackend(url);
+    try {
       const hold = await acquireOrFail(one, { key: 'same' });
-      for (const other of [{ connection }, { dataSource }, { connection: { type: engine, url } as never }]) {
-        await withBackend(other, async (two) => {
+      for (const other of [dataSource, new DataSource(connection)]) {
+        await withBackend({ dataSource: other }, async (two) => {
           expect(await two.acquire(createAcquireRequest({ key: 'same' }))).toMatchObject({ busy: true });
         });
       }
       expect(await hold.release({ used: 1 })).toBe(true);
-    });
+    } finally {
+      await one.close?.();
+    }
     expect(dataSource.isInitialized).toBe(false);
   });
 
@@ -118,7 +123,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: configuration', (engine) => 
     const url = new URL(fixture.server.url);
     url.password = 'canary';
     if (misconfigure(url) !== 'canary') url.password = new URL(fixture.server.url).password;
-    const backend = typeorm({ url: url.href });
+    const backend = typeormAt({ url: url.href });
     const error: unknown = await backend.ping().catch((caught: unknown) => caught);
     expect(error).toMatchObject({ code: 'LOCK_BACKEND', outcome: 'not-applied', transient });
     expect((error as Error).message).toMatch(message);
@@ -161,7 +166,7 @@ describe.each<Engine>(['postgres', 'mariadb'])('%s: configuration', (engine) => 
 
   it('is not reopened by a call that started before close()', async () => {
     const proxy = await fixture.proxy();
-    const backend = typeorm({ url: proxy.url });
+    const backend = typeormAt({ url: proxy.url });
     proxy.refuse();
     // oxlint-disable-next-line jest/valid-expect -- awaited below
     const rejection = expect(backend.ping()).rejects.toMatchObject({ code: 'LOCK_BACKEND', outcome: 'not-applied' });
@@ -199,7 +204,10 @@ describe('mariadb: charsets', () => {
     try {
       const { hostname: host, port, username, password } = new URL(fixture.server.url);
       const connection = { type: 'mariadb', host, port: Number(port), username, password, database: 'locked' } as const;
-      const [one, two] = [typeorm({ connection }), typeorm({ connection: { ...connection, charset: 'latin1' } })];
+      const [one, two] = [
+        typeorm({ dataSource: new DataSource(connection) }),
+        typeorm({ dataSource: new DataSource({ ...connection, charset: 'latin1' }) }),
+      ];
       await acquireOrFail(one, { key: 'café' });
       expect(await two.acquire(createAcquireRequest({ key: 'café' }))).toMatchObject({ busy: true });
       for (const backend of [one, two]) await backend.close?.();
@@ -216,8 +224,7 @@ describe('postgres: schemas', () => {
       await fixture.sql('CREATE SCHEMA shop');
       const { adminUrl: url } = fixture.server;
       const options = [
-        { url, schema: 'shop', createTable: true },
-        { url: `${url}?schema=shop` },
+        { dataSource: new DataSource({ type: 'postgres', url }), schema: 'shop', createTable: true },
         { dataSource: new DataSource({ type: 'postgres', url, schema: 'shop' }) },
       ];
       for (const backendOptions of options) {

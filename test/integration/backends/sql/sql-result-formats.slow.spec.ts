@@ -1,5 +1,6 @@
 import mysql2 from 'mysql2';
 import pg from 'pg';
+import { DataSource } from 'typeorm';
 import { mysql } from '../../../../lib/backends/sql/mysql/index.js';
 import { postgres } from '../../../../lib/backends/sql/postgres/index.js';
 import { typeorm } from '../../../../lib/backends/typeorm/index.js';
@@ -7,6 +8,7 @@ import { type LockBackend, Locker } from '../../../../lib/core/index.js';
 import { createLockTables } from '../../../support/fixtures/sql.fixture.js';
 import { type SqlServer, startMariadb, startPostgres } from '../../../support/servers/sql-server.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
+import { typeormAt } from '../../../support/clients/typeorm-at.js';
 
 /** Uses every kind of result: startup checks, grants, batches, the queue, shared holders and marks. */
 async function expectLocksToWork(name: string, open: () => LockBackend): Promise<void> {
@@ -52,7 +54,7 @@ describe("postgres: the application's type parsers", () => {
 
   it('are ignored if they are global and keep booleans as text', async () => {
     setTypeParser(builtins.BOOL, (text) => text);
-    await expectLocksToWork('boolean', () => typeorm({ url: server.url }));
+    await expectLocksToWork('boolean', () => typeormAt({ url: server.url }));
   });
 
   it('are ignored if they are global and replace every type', async () => {
@@ -95,6 +97,8 @@ describe("mariadb: the application's result format", () => {
 
   it('is ignored if it is set on a DataSource', async () => {
     const extra = { ...format, nestTables: true, rowsAsArray: true };
-    await expectLocksToWork('typeorm', () => typeorm({ connection: { type: 'mariadb', url: server.url, extra } }));
+    await expectLocksToWork('typeorm', () =>
+      typeorm({ dataSource: new DataSource({ type: 'mariadb', url: server.url, extra }) }),
+    );
   });
 });

@@ -1,7 +1,9 @@
 import { mkdir, open, writeFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { DataSource, type DataSourceOptions } from 'typeorm';
+import { postgres } from '../../../../lib/backends/sql/postgres/index.js';
 import { sqlite } from '../../../../lib/backends/sql/sqlite/index.js';
+import { openSqliteUrl } from '../../../../lib/backends/sql/sqlite/sqlite.url.js';
 import { CreateLocks1767225600000, lockEntity, lockTableDdl, typeorm } from '../../../../lib/backends/typeorm/index.js';
 import { SQLITE_DRIVER_NAMES, SQLITE_ENGINES, sqliteDriver } from '../../../support/clients/sqlite-engines.js';
 import { LockFile, acquireOrFail, createAcquireRequest } from '../../../support/fixtures/sqlite-lock-file.js';
@@ -26,13 +28,11 @@ describe('sqlite: options', () => {
       'synchronous',
       /normal/,
     ],
-    ['options without a database', () => typeorm({} as never), 'dataSource', /`url`/],
-    [
-      'both `url` and `dataSource`',
-      () => typeorm({ url: 'sqlite:x', dataSource: {} } as never),
-      'dataSource',
-      /only one/,
-    ],
+    ['options without a DataSource', () => typeorm({} as never), 'dataSource', /DataSource of TypeORM.*postgres\(\)/],
+    // @ts-expect-error: `typeorm()` takes only a DataSource
+    ['a URL for typeorm()', () => typeorm({ url: 'sqlite:x' }), 'url', /unknown.*dataSource/],
+    // @ts-expect-error: `typeorm()` takes only a DataSource
+    ['the options of a DataSource', () => typeorm({ connection: {} }), 'connection', /unknown.*dataSource/],
     ['an invalid DataSource', () => typeorm({ dataSource: {} as never }), 'dataSource', /TypeORM/],
     [
       'a DataSource of an unsupported type',
@@ -47,18 +47,10 @@ describe('sqlite: options', () => {
       /unknown/,
     ],
     ['an in-memory DataSource', () => typeorm({ dataSource: createInMemoryDataSource() }), 'dataSource', /memory\(\)/],
-    [
-      'a URL with an unsupported scheme',
-      () => typeorm({ url: 'oracle://shop:secret@db/locks' }),
-      'url',
-      /oracle:.*SQLite/,
-    ],
-    ['an invalid URL', () => typeorm({ url: 'locks.db' }), 'url', /not a valid URL/],
-    ['a `url` that is not a string', () => typeorm({ url: 7 as never }), 'url', /string/],
-    ['a URL with a host', () => typeorm({ url: 'sqlite://host/x.db' }), 'url', /host/],
-    ['a URL with an unknown parameter', () => typeorm({ url: 'sqlite:x.db?mode=memory' }), 'mode', /unknown/],
-    ['an in-memory URL', () => typeorm({ url: 'sqlite::memory:' }), 'file', /memory\(\)/],
-    ['a URL with invalid percent-encoding', () => typeorm({ url: 'sqlite:100%.db' }), 'url', /%25/],
+    ['a URL with a host', () => openSqliteUrl('sqlite://host/x.db'), 'url', /host/],
+    ['a URL with an unknown parameter', () => openSqliteUrl('sqlite:x.db?mode=memory'), 'mode', /unknown/],
+    ['an in-memory URL', () => openSqliteUrl('sqlite::memory:'), 'file', /memory\(\)/],
+    ['a URL with invalid percent-encoding', () => openSqliteUrl('sqlite:100%.db'), 'url', /%25/],
   ];
 
   it.each(invalidCases)('rejects %s', (_case, create, option, message) => {
@@ -66,8 +58,8 @@ describe('sqlite: options', () => {
   });
 
   it('does not echo the password of a rejected URL', () => {
-    expect(() => typeorm({ url: 'mysql://shop:secret@db/locks' })).not.toThrow(/secret/);
-    expect(() => typeorm({ url: 'secret secret' })).not.toThrow(/secret/);
+    const create = (): unknown => typeorm({ url: 'mysql://shop:secret@db/locks' } as never);
+    expect(create).toThrow(optionsError('url', /^(?!.*secret)/s));
   });
 
   it.each(['', '1a', 'a b', 'a"b', "a'; DROP TABLE x; --", 'ä', 'a.b', 'x'.repeat(64), 7, null])(
@@ -76,15 +68,15 @@ describe('sqlite: options', () => {
       const table = name as string;
       for (const create of [
         () => sqlite({ file: 'x.db', table }),
-        () => typeorm({ url: 'sqlite:x.db', table }),
-        () => typeorm({ url: `sqlite:x.db?table=${encodeURIComponent(String(name))}x y` }),
+        () => openSqliteUrl('sqlite:x.db', { table }),
+        () => openSqliteUrl(`sqlite:x.db?table=${encodeURIComponent(String(name))}x y`),
         () => typeorm({ dataSource: createDataSource({ type: 'better-sqlite3', database: 'x.db' }), table }),
         () => lockEntity('better-sqlite3', table),
         () => lockEntity('postgres', table),
         () => lockTableDdl('better-sqlite3', table),
         () => lockTableDdl('mariadb', table),
-        () => typeorm({ url: 'postgres://db/shop', table }),
-        () => typeorm({ connection: { type: 'mysql' }, table }),
+        () => postgres({ url: 'postgres://db/shop', table }),
+        () => typeorm({ dataSource: createDataSource({ type: 'mysql' }), table }),
       ]) {
         expect(create).toThrow(optionsError('table', /letters/));
       }
@@ -94,9 +86,9 @@ describe('sqlite: options', () => {
   it('accepts relative and absolute URLs, `table` and `synchronous`', async () => {
     const file = await LockFile.create();
     const backends = [
-      typeorm({ url: `sqlite:${file.path}?table=own&synchronous=full` }),
-      typeorm({ url: `sqlite://${file.path}`, table: 'own' }),
-      typeorm({ url: `sqlite:${relative(process.cwd(), file.path)}`, table: 'own' }),
+      openSqliteUrl(`sqlite:${file.path}?table=own&synchronous=full`),
+      openSqliteUrl(`sqlite://${file.path}`, { table: 'own' }),
+      openSqliteUrl(`sqlite:${relative(process.cwd(), file.path)}`, { table: 'own' }),
       sqlite({ file: file.path, table: 'own' }),
     ];
     await acquireOrFail(backends[0]!);

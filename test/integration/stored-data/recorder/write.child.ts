@@ -30,7 +30,8 @@ async function openBackend(): Promise<LockBackend> {
   // The release of format 1 reaches SQL databases only through TypeORM.
   if (format > 1 || /^(redis|zookeeper):/.test(locksUrl)) return await backendFromUrl(locksUrl);
 
-  const { typeorm } = await import('nestjs-locked/typeorm');
+  // Its `typeorm()` takes a URL.
+  const typeorm = (await import('nestjs-locked/typeorm')).typeorm as (options: object) => LockBackend;
   return typeorm(locksUrl.startsWith('sqlite:') ? { url: locksUrl } : { url: locksUrl, createTable: true });
 }
 

@@ -17,6 +17,7 @@ import { typeorm } from 'nestjs-locked/typeorm';
 import { zookeeper } from 'nestjs-locked/zookeeper';
 import { Pool } from 'pg';
 import { createClient } from 'redis';
+import { DataSource } from 'typeorm';
 import { FOLDER, poll, POSTGRES_URL } from './support.js';
 
 export async function useBackends(): Promise<void> {
@@ -46,18 +47,23 @@ async function usePostgres(): Promise<void> {
     postgres({ url, schema: '1-shop', table: 'locks', createTable: true, poolSize: 4, listen: false }),
   );
   equal((await pool.query('SELECT * FROM "1-shop".locks')).rowCount, 1);
-  await expectToLock(typeorm({ url }));
-  await expectToLock(typeorm({ connection: { type: 'postgres', url } }));
+  await expectToLock(postgres({ url }));
+  await expectToLock(typeorm({ dataSource: new DataSource({ type: 'postgres', url }) }));
   await pool.end();
 }
 
 async function useOnWarning(): Promise<void> {
   const listen = new URL('/no_such_database', POSTGRES_URL).href;
+  const dataSource = new DataSource({ type: 'postgres', url: POSTGRES_URL });
+  const factories = [
+    (onWarning: (message: string) => void) => postgres({ url: POSTGRES_URL, listen, onWarning }),
+    (onWarning: (message: string) => void) => typeorm({ dataSource, listen, onWarning }),
+  ];
 
-  for (const createBackend of [postgres, typeorm]) {
+  for (const createBackend of factories) {
     const messages: string[] = [];
     const onWarning = (message: string): void => void messages.push(message);
-    const locks = new Locker(createBackend({ url: POSTGRES_URL, listen, onWarning }));
+    const locks = new Locker(createBackend(onWarning));
     const holder = new Locker(postgres({ url: POSTGRES_URL }));
 
     // A backend starts to listen when a caller waits.

@@ -7,6 +7,7 @@ import { mysql } from 'nestjs-locked/mysql';
 import { redis } from 'nestjs-locked/redis';
 import { typeorm } from 'nestjs-locked/typeorm';
 import { zookeeper } from 'nestjs-locked/zookeeper';
+import { DataSource } from 'typeorm';
 
 const TLS_HANDSHAKE = 0x16;
 const LOGIN = { username: 'shop', password: 'rotated' };
@@ -17,8 +18,10 @@ export async function useConnections(): Promise<void> {
     expectTls((address) => redis({ url: `valkeys://${address}` })),
     expectTls((address) => zookeeper({ url: `zookeeper://${address}?tls=true` })),
     useRedisCredentials(),
-    useMysqlCredentials(mysql),
-    useMysqlCredentials(typeorm),
+    useMysqlCredentials((url, credentials) => mysql({ url, credentials })),
+    useMysqlCredentials((url, credentials) =>
+      typeorm({ dataSource: new DataSource({ type: 'mysql', url }), credentials }),
+    ),
   ]);
 }
 
@@ -34,14 +37,16 @@ async function useRedisCredentials(): Promise<void> {
   match(String(await request), /auth.*shop.*rotated/is);
 }
 
-async function useMysqlCredentials(createBackend: typeof mysql | typeof typeorm): Promise<void> {
+async function useMysqlCredentials(
+  createBackend: (url: string, credentials: () => Promise<typeof LOGIN>) => LockBackend,
+): Promise<void> {
   const { address } = await startServer();
   let isCalled = false;
   const credentials = async () => {
     isCalled = true;
     return LOGIN;
   };
-  await connect(createBackend({ url: `mysql://${address}/shop`, credentials }));
+  await connect(createBackend(`mysql://${address}/shop`, credentials));
   ok(isCalled);
 }
 

@@ -1,6 +1,7 @@
 import { inspect } from 'node:util';
 import { parseServerUrl } from '../../../../lib/backends/sql/config/sql.url.js';
-import { typeorm } from '../../../../lib/backends/typeorm/index.js';
+import { mysql } from '../../../../lib/backends/sql/mysql/index.js';
+import { postgres } from '../../../../lib/backends/sql/postgres/index.js';
 
 const PLAIN = { engine: 'postgres', host: 'db', database: 'x' };
 
@@ -75,7 +76,7 @@ describe('parseServerUrl()', () => {
     ['mysql://db/x?sslmode=require&enableCleartextPlugin=canary', 'enableCleartextPlugin'],
     ['postgres://db/x?sslmode=require&enableCleartextPlugin=true', 'enableCleartextPlugin'],
   ])('rejects %s without echoing its values', (url, option) => {
-    const createBackend = (): unknown => typeorm({ url });
+    const createBackend = (): unknown => (/^(mysql|mariadb):/.test(url) ? mysql({ url }) : postgres({ url }));
     expect(createBackend).toThrow(expect.objectContaining({ code: 'LOCK_OPTIONS', option }) as Error);
     try {
       createBackend();
