@@ -147,21 +147,10 @@ describe('a call of another locked method', () => {
     order(id: number): Promise<void>;
   }
 
-  const ORDER_SERVICE = `
-@Injectable()
-export class OrderService {
-  constructor(private db: EntityManager, private shop: ShopService) {}
-
-  @Locked('item:<id>', { transaction: true, maxHold: '30s' })
-  async order(id: number) {
-    const item = await this.db.findOneByOrFail(Item, { id });
-    if (item.stock > 0) await this.shop.sell(id);
-    else await this.db.insert(Backorder, { itemId: id });
-  }
-}`;
+  const readOrder = () => readExample('A call of another locked method');
 
   it('stores a sale and then a backorder if the caller checks first', async () => {
-    const service = await startService<OrderService>(ORDER_SERVICE);
+    const service = await startService<OrderService>(await readOrder());
     await setStock(1);
     await Promise.all([service.order(1), service.order(1)]);
     expect(await readItems()).toEqual([{ stock: 0 }]);
@@ -169,7 +158,11 @@ export class OrderService {
   });
 
   it('rolls the backorder back if the caller catches the error', async () => {
-    const code = replacePassage(ORDER_SERVICE, /if \(item\.stock > 0\) (.*)\n *else (.*)/, 'try { $1 } catch { $2 }');
+    const code = replacePassage(
+      await readOrder(),
+      /if \(item\.stock > 0\) (.*)\n *else (.*)/,
+      'try { $1 } catch { $2 }',
+    );
     const service = await startService<OrderService>(code);
     await setStock(0);
     await expect(service.order(1)).rejects.toMatchObject({ name: 'LockUsageError', cause: { message: 'Sold out' } });
