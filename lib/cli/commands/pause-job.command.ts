@@ -16,7 +16,7 @@ export const pauseJob: Command = {
   operands: '<key>',
   summary: 'Pause a scheduled job on all instances',
   description: [
-    'Pauses a job on all instances, also across deployments, until `resume-job`. A current run finishes. Pausing the job again replaces the reason. Processes of version 1.10.0 ignore the pause.',
+    'Pauses a job on all instances, also across deployments, until `resume-job`. A current run finishes. Pausing the job again replaces the reason.',
   ],
   flags: { reason: { value: '<text>', help: 'The reason that `jobs` and the logs show. Required' }, ...JSON_FLAG },
   examples: ['nightly-report --reason "The bank is down" --namespace shop'],

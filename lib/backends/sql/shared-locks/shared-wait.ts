@@ -1,20 +1,20 @@
 import { systemClock } from '../../../core/time/clock.js';
-import { STALE_WRITER_MARKER_MS, MAX_PERMIT_MARKER_MS } from '../table/lock-row.js';
+import { STALE_WRITER_MARKER_MS } from '../table/lock-row.js';
 import type { RunOperation, RowSnapshot, WaitMarker } from '../table/lock-table.js';
 import type { WaitStrategy } from '../waiting/wait-until-free.js';
 import { blockedForMs, remainingYieldMs, SharedHolderList } from './shared-holder-list.js';
 
 /**
- * The initial TTL of a permit waiter's marker. It is short because a marker outlives its waiter, and slows other
- * processes down until it expires.
+ * The range of the TTL of a permit waiter's marker, which grows with the wait. It is short because a marker outlives its
+ * waiter, and slows other processes down until it expires.
  */
-const MIN_PERMIT_MARKER_MS = 250;
+const PERMIT_MARKER = { minTtlMs: 250, maxTtlMs: 1_200 };
 
 /** Creates the wait strategy for a permit, or for a read lock if `permits` is `Infinity`. */
 export function createSharedWait(key: string, permits: number, run: RunOperation, since: number): WaitStrategy {
   const chooseMarker = ({ isShared, isWriterWaiting }: RowSnapshot, marker: WaitMarker): WaitMarker => {
     if (isShared === true) {
-      const ttlMs = Math.min(MIN_PERMIT_MARKER_MS + systemClock.mono() - since, MAX_PERMIT_MARKER_MS);
+      const ttlMs = Math.min(PERMIT_MARKER.minTtlMs + systemClock.mono() - since, PERMIT_MARKER.maxTtlMs);
       return { ttlMs, refreshBelowMs: ttlMs / 2 };
     }
 

@@ -7,7 +7,6 @@ import {
   PROVISIONAL_GRANT_MS,
   MIN_WRITER_MARKER_MS,
   STALE_WRITER_MARKER_MS,
-  MAX_PERMIT_MARKER_MS,
   MAX_TURNS,
   WRITER_MARKER,
 } from '../../../../lib/backends/sql/table/lock-row.js';
@@ -26,7 +25,6 @@ describe('the constants in docs/internals/storage-formats.md', () => {
       MAX_TURNS,
       MARKER_GRACE_MS,
       MIN_WRITER_MARKER_MS,
-      MAX_PERMIT_MARKER_MS,
       STALE_WRITER_MARKER_MS,
       'WRITER_MARKER.refreshBelowMs': WRITER_MARKER.refreshBelowMs,
       'WRITER_MARKER.ttlMs': WRITER_MARKER.ttlMs,
