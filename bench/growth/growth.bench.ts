@@ -31,7 +31,7 @@ export function growth(): Benchmark {
     name: 'The CPU time of each use at one and at ten times its size',
     settings:
       'locks in memory and no `checkOrder`, unless the name says otherwise; `lease` and `wait` of 10 minutes; ' +
-      `the lowest of ${String(SAMPLES)} runs after a warm-up, with a young generation of 128 MB; ` +
+      `the median of ${String(SAMPLES)} runs after a warm-up, with a young generation of 128 MB; ` +
       'the CPU time of the servers does not count',
     better: 'less',
     hasIndependentCases: true,

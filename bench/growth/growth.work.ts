@@ -1,4 +1,5 @@
 import type { Metrics } from '../support/benchmark.js';
+import { median } from '../support/statistics.js';
 import { GROWTH_METRICS } from './names.js';
 import { type Servers, Trial, type Use } from './trial.js';
 import { USES } from './uses/index.js';
@@ -24,9 +25,8 @@ export async function measureGrowth({ name, servers }: { name: string; servers: 
   const samples = [];
   while (samples.length < SAMPLES) samples.push(await takeSample());
 
-  // The CPU time includes the threads of the compiler and the garbage collector, which can double a run of a few ms.
-  const small = Math.min(...samples.map((sample) => sample.small));
-  const large = Math.min(...samples.map((sample) => sample.large));
+  const small = median(samples.map((sample) => sample.small));
+  const large = median(samples.map((sample) => sample.large));
   return {
     [GROWTH_METRICS.growth]: large / small,
     [GROWTH_METRICS.size]: use.size,

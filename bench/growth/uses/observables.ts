@@ -27,8 +27,8 @@ class Feeds {
   }
 
   @Locked('tree')
-  async prepareLevel(levels: number): Promise<Observable<number>> {
-    return levels > 1 ? await this.prepareLevel(levels - 1) : of(1);
+  async prepareLevel(levels: number, source: Observable<number> = of(1)): Promise<Observable<number>> {
+    return levels > 1 ? await this.prepareLevel(levels - 1, source) : source;
   }
 }
 
@@ -58,5 +58,12 @@ export const OBSERVABLE_USES: Uses = {
   ),
   'n levels that each resolve to one': withFeeds(100, (t, feeds) =>
     t.measure(async () => await lastValueFrom(await feeds.prepareLevel(t.n))),
+  ),
+  'n levels that each resolve to one, which the subscriber leaves': withFeeds(100, (t, feeds) =>
+    t.measure(async () => {
+      await firstValueFrom(await feeds.prepareLevel(t.n, concat(of(1), NEVER)));
+      // This call waits until all levels have ended.
+      await lastValueFrom(feeds.descend(1));
+    }),
   ),
 };

@@ -35,6 +35,15 @@ export const RECIPE_USES: Uses = {
     void barrier().then(() => locker.stepDown());
     return t.atOnce((key) => locker.lead(key, follow));
   }),
+  '`leads()` for each of n leaders': withLocker(300, async (t, locker) => {
+    const barrier = createBarrier(t.n + 1);
+    const follow = ({ signal }: Lease) => Promise.all([once(signal, 'abort'), barrier()]);
+    for (const key of t.keys) void locker.lead(key, follow);
+    await barrier();
+
+    const leadsAll = await t.measure(() => t.keys.every((key) => locker.leads(key)));
+    if (!leadsAll) throw new Error('The process does not lead every key.');
+  }),
   '`refresh()` of n keys': withLocker(100, (t, locker) => {
     const cache = createCache();
     return t.atOnce((key) => locker.refresh(cache, key, FRESH, () => key));
