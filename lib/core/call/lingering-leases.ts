@@ -24,19 +24,17 @@
  */
 
 import { toStoreKey } from '../contract/key.js';
-import { listScopes } from '../lease/lease-scope.js';
 import type { InternalLease } from '../lease/internal-lease.js';
+import { setLingering, summarizeNestedCalls } from '../lease/nested-lingering.js';
 
 /** Resolves when the leases of one call stop lingering. */
 type Lingering = Promise<void>;
-/** A lingering lease is found by its key (see {@link toBackendKey}), and by each outer lease that it has joined. */
-type KeyOrOuterLease = string | InternalLease;
 
-/** The whole process shares this map, because several Lockers can use one backend. */
-const lingeringCalls = new Map<KeyOrOuterLease, Set<Lingering>>();
+/** By key (see {@link toBackendKey}). The whole process shares this map, because several Lockers can use one backend. */
+const lingeringCalls = new Map<string, Set<Lingering>>();
 
 /**
- * Records that the leases of one call linger. Call this in the async context that holds them.
+ * Records that the leases of one call linger.
  *
  * @returns a function to call when a subscriber takes the leases, or they are released. It may be called repeatedly
  */
@@ -44,19 +42,22 @@ export function startLingering(leases: readonly InternalLease[]): () => void {
   let resolveLingering!: () => void;
   const lingering = new Promise<void>((resolve) => (resolveLingering = resolve));
   const keys = leases.map(({ backend, storeKey }) => toBackendKey(backend, storeKey));
-  const lookups = [...keys, ...listJoinedLeases(leases)];
+  let hasStopped = false;
 
-  for (const lookup of lookups) {
-    lingeringCalls.set(lookup, (lingeringCalls.get(lookup) ?? new Set<Lingering>()).add(lingering));
-  }
+  for (const key of keys) lingeringCalls.set(key, (lingeringCalls.get(key) ?? new Set<Lingering>()).add(lingering));
+  for (const lease of leases) setLingering(lease, lingering);
 
   return () => {
-    for (const lookup of lookups) {
-      const calls = lingeringCalls.get(lookup);
+    if (hasStopped) return;
+    hasStopped = true;
+
+    for (const key of keys) {
+      const calls = lingeringCalls.get(key);
       calls?.delete(lingering);
-      if (calls?.size === 0) lingeringCalls.delete(lookup);
+      if (calls?.size === 0) lingeringCalls.delete(key);
     }
 
+    for (const lease of leases) setLingering(lease, undefined);
     resolveLingering();
   };
 }
@@ -72,12 +73,14 @@ export function waitForLingeringOn(
   keys: string | readonly string[],
 ): Promise<unknown> | undefined {
   if (lingeringCalls.size === 0) return undefined;
-  return waitForAll([keys].flat().map((key) => toBackendKey(backend, toStoreKey(namespace, key))));
+  const backendKeys = [keys].flat().map((key) => toBackendKey(backend, toStoreKey(namespace, key)));
+  return waitForAll(backendKeys.flatMap((key) => [...(lingeringCalls.get(key) ?? [])]));
 }
 
 /** Waits until no nested call that has joined one of these leases lingers. */
 export function waitForNestedLingering(leases: readonly InternalLease[]): Promise<unknown> | undefined {
-  return lingeringCalls.size === 0 ? undefined : waitForAll(leases);
+  if (lingeringCalls.size === 0) return undefined;
+  return waitForAll(leases.flatMap((lease) => summarizeNestedCalls(lease).lingering ?? []));
 }
 
 /**
@@ -90,26 +93,11 @@ export function waitForAnyLingering(): Promise<unknown> | undefined {
   return lingering;
 }
 
-/** Whether a nested call, at any depth, has joined this lease and is still at work. A call that lingers does not count. */
-export function hasBusyNestedCall(lease: InternalLease): boolean {
-  // The count includes the nested calls that linger.
-  return lease.hasReentrantCalls && lease.reentrantCalls.count() > (lingeringCalls.get(lease)?.size ?? 0);
-}
-
 /** Identifies a key on one backend. Keys contain no control characters, so two different pairs never give one string. */
 function toBackendKey(backend: string, storeKey: string): string {
   return `${backend}\n${storeKey}`;
 }
 
-function waitForAll(lookups: readonly KeyOrOuterLease[]): Promise<unknown> | undefined {
-  const found = lookups.flatMap((lookup) => [...(lingeringCalls.get(lookup) ?? [])]);
-  return found.length > 0 ? Promise.all(found) : undefined;
-}
-
-/** Returns the leases of the enclosing calls that `leases` have joined. */
-function listJoinedLeases(leases: readonly InternalLease[]): InternalLease[] {
-  const joined = new Set(leases.flatMap((lease) => lease.listOuterLeases()));
-  if (joined.size === 0) return [];
-  const enclosing = listScopes().flatMap((scope) => scope.leases);
-  return enclosing.filter((outer) => joined.has(outer));
+function waitForAll(promises: readonly Promise<unknown>[]): Promise<unknown> | undefined {
+  return promises.length > 0 ? Promise.all(promises) : undefined;
 }

@@ -3,17 +3,17 @@ import type { Caller, TurnQueue } from './caller.js';
 
 interface RunningCall {
   readonly hasReentrantCalls: boolean;
-  readonly reentrantCalls: ReentrantCalls;
+  readonly reentrantCalls: ReentrantCalls<RunningCall>;
 }
 
 /**
  * The reentrant calls on one lease. They run one at a time in FIFO order, or concurrently if the lease is a read lock.
  */
-export class ReentrantCalls {
+export class ReentrantCalls<Lease extends RunningCall> {
   readonly #waiters: TurnQueue;
   /** The number of calls whose turn has come, but that have no lease yet. */
   #startingCount = 0;
-  readonly #running = new Set<RunningCall>();
+  readonly #running = new Set<Lease>();
   #idleCallbacks: (() => void)[] = [];
 
   constructor(
@@ -28,11 +28,14 @@ export class ReentrantCalls {
     return !this.#hasActiveCalls && this.#waiters.size === 0;
   }
 
-  /** Counts the running and waiting calls, at any depth. */
-  count(): number {
-    let count = 0;
-    for (const calls of this.#listLevels()) count += calls.#startingCount + calls.#waiters.size + calls.#running.size;
-    return count;
+  /** Whether a call has no lease yet. */
+  get hasWaitingCalls(): boolean {
+    return this.#startingCount + this.#waiters.size > 0;
+  }
+
+  /** Lists the leases of the running calls. */
+  listRunning(): Lease[] {
+    return [...this.#running];
   }
 
   get #hasActiveCalls(): boolean {
@@ -51,7 +54,7 @@ export class ReentrantCalls {
   }
 
   /** Records that a starting call has received `lease` and is running. */
-  markRunning(lease: RunningCall): void {
+  markRunning(lease: Lease): void {
     this.#startingCount--;
     this.#running.add(lease);
   }
@@ -62,7 +65,7 @@ export class ReentrantCalls {
   }
 
   /** @param lease the lease of the call that has finished. Omit it for a call that had its turn, but never ran */
-  leave(lease?: RunningCall): void {
+  leave(lease?: Lease): void {
     if (lease) this.#running.delete(lease);
     else this.#startingCount--;
     this.#waiters.rejectOverdue();
@@ -76,8 +79,8 @@ export class ReentrantCalls {
   }
 
   /** Lists these calls and those nested in them. It is a loop, because calls can nest deeper than the stack allows. */
-  #listLevels(): ReentrantCalls[] {
-    const levels: ReentrantCalls[] = [this];
+  #listLevels(): ReentrantCalls<RunningCall>[] {
+    const levels: ReentrantCalls<RunningCall>[] = [this];
 
     for (const calls of levels) {
       for (const lease of calls.#running) {

@@ -79,25 +79,42 @@ describe('nested calls with `checkOrder`', () => {
     'holders that share an inner key',
     'holders that share a key between two of their own',
     'key lists that share their first key',
+    'levels on one key',
+    'levels of Observables',
     'a value that passes through levels of Observables',
+    'a subscriber that leaves levels of Observables',
+    'a subscriber that leaves levels of Observables above one that a method resolves to',
+    'levels that resolve to an Observable',
+    'levels that resolve to an Observable, which the subscriber leaves',
+    'levels that resolve to an Observable, which nobody subscribes to',
+    'levels that resolve to an Observable, which calls the next level',
   ])('need about the same work per call with ten times the calls: %s', (name) => {
     const [few, many] = results[name]!;
     expect(few).toBeGreaterThan(0);
     expect(many / few).toBeLessThan(1.2);
   });
 
-  it.each([
-    ['levels on one key', 5],
-    ['levels on new keys', 20],
-  ])('need few steps for each enclosing call: %s', (name, steps) => {
-    const [few, many] = results[name]!;
+  it('need few steps for each enclosing call if each level locks a new key', () => {
+    const [few, many] = results['levels on new keys']!;
     // The average call has 135 more enclosing calls.
-    expect((many - few) / 135).toBeLessThan(steps);
+    expect((many - few) / 135).toBeLessThan(20);
   });
+});
 
-  it('look at the enclosing calls, but not at each pair of them, when a subscriber leaves', () => {
-    const [few, many] = results['a subscriber that leaves levels of Observables']!;
-    expect(many / few).toBeLessThan(10);
+describe('`leads()`', () => {
+  let results: Record<string, Record<'operations' | 'ledKeys', number>[]>;
+  beforeAll(async () => {
+    results = await measure('leaders.child.mjs');
+  }, 300_000);
+
+  it.each([
+    ['leads', 300],
+    ['does not lead', 0],
+  ])('needs the same work with 30 and with 300 leaders, for a key that the process %s', (name, ledKeys) => {
+    const [few, many] = results[name]!;
+    expect(many!.ledKeys).toBe(ledKeys);
+    expect(few!.operations).toBeGreaterThan(0);
+    expect(many!.operations / few!.operations).toBeLessThan(1.2);
   });
 });
 

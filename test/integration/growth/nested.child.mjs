@@ -1,6 +1,6 @@
 // Prints the work per call of several kinds of nested calls, for 30 and for 300 calls.
 import 'reflect-metadata';
-import { concat, firstValueFrom, lastValueFrom, NEVER, Observable, of, tap } from 'rxjs';
+import { concat, concatAll, defer, firstValueFrom, lastValueFrom, NEVER, Observable, of, tap } from 'rxjs';
 import { Locked, Locker, LockService, memory } from 'nestjs-locked';
 import { bindLocks } from 'nestjs-locked/testing';
 import { countOperations } from './meter.mjs';
@@ -13,20 +13,37 @@ class Tree {
   descend(levels, source) {
     return levels > 1 ? this.descend(levels - 1, source) : source;
   }
+
+  async prepare(levels, source) {
+    return levels > 1 ? await this.prepare(levels - 1, source) : source;
+  }
+
+  async subscribeToNext(levels) {
+    return levels > 1 ? defer(async () => await lastValueFrom(await this.subscribeToNext(levels - 1))) : of(1);
+  }
 }
-Reflect.defineMetadata('design:returntype', Observable, Tree.prototype, 'descend');
-const descriptor = Object.getOwnPropertyDescriptor(Tree.prototype, 'descend');
-Object.defineProperty(
-  Tree.prototype,
-  'descend',
-  Reflect.decorate([Locked('tree')], Tree.prototype, 'descend', descriptor),
-);
+
+for (const [name, returnType] of Object.entries({ descend: Observable, prepare: Promise, subscribeToNext: Promise })) {
+  Reflect.defineMetadata('design:returntype', returnType, Tree.prototype, name);
+  const descriptor = Object.getOwnPropertyDescriptor(Tree.prototype, name);
+  Object.defineProperty(Tree.prototype, name, Reflect.decorate([Locked('tree')], Tree.prototype, name, descriptor));
+}
+
 const createTree = (locker) => bindLocks(new Tree(), new LockService(new Map([['default', locker]])));
 
 const repeat = (call) => async (locker, size) => {
   for (let id = 0; id < size; id++) await call(locker, String(id));
   return countOperations();
 };
+
+/** Counts until all levels have released the key. */
+const recurse = (run) => async (locker, size) => {
+  await run(createTree(locker), size);
+  await locker.using('tree', () => undefined);
+  return countOperations();
+};
+
+const endless = concat(of(1), NEVER);
 
 const USES = {
   'holders that share an inner key': repeat((locker, id) => nest(locker, [id, 'shared'])),
@@ -53,11 +70,26 @@ const USES = {
     await lastValueFrom(values.pipe(tap(() => (operations = countOperations()))));
     return operations;
   },
-  'a subscriber that leaves levels of Observables': async (locker, size) => {
-    await firstValueFrom(createTree(locker).descend(size, concat(of(1), NEVER)));
-    await locker.using('tree', () => undefined);
-    return countOperations();
-  },
+  'a subscriber that leaves levels of Observables': recurse((tree, size) =>
+    firstValueFrom(tree.descend(size, endless)),
+  ),
+  'levels of Observables': recurse((tree, size) => lastValueFrom(tree.descend(size, of(1)))),
+  'levels that resolve to an Observable': recurse(
+    async (tree, size) => await lastValueFrom(await tree.prepare(size, of(1))),
+  ),
+  'levels that resolve to an Observable, which the subscriber leaves': recurse(
+    async (tree, size) => await firstValueFrom(await tree.prepare(size, endless)),
+  ),
+  'levels that resolve to an Observable, which nobody subscribes to': recurse((tree, size) =>
+    tree.prepare(size, of(1)),
+  ),
+  'levels that resolve to an Observable, which calls the next level': recurse(
+    async (tree, size) => await lastValueFrom(await tree.subscribeToNext(size)),
+  ),
+  'a subscriber that leaves levels of Observables above one that a method resolves to': recurse((tree, size) => {
+    const lowest = defer(() => tree.prepare(1, endless)).pipe(concatAll());
+    return firstValueFrom(tree.descend(size, lowest));
+  }),
 };
 
 const results = {};

@@ -126,7 +126,7 @@ describe('a recursion on one key', () => {
     const waiting = failure(joinLease(lease, 'k', call));
 
     expect([lease.isNestedIn(second), second.isNestedIn(lease)]).toEqual([true, false]);
-    expect(outermost.reentrantCalls.count()).toBe(levels + 3);
+    expect([lease.reentrantCalls.listRunning().length, lease.reentrantCalls.hasWaitingCalls]).toEqual([1, true]);
 
     await fixture.clock.advance(1_100);
     expect(await waiting).toMatchObject({ code: 'LOCK_LOST', reason: 'maxHold' });
