@@ -18,6 +18,11 @@ export class Fifo<T extends FifoEntry<T>> {
     return this.#size;
   }
 
+  /** The entry must not be in another queue. */
+  has(entry: T): boolean {
+    return entry.previous !== undefined || entry === this.#head;
+  }
+
   push(entry: T): void {
     entry.previous = this.#tail;
     if (this.#tail) this.#tail.next = entry;

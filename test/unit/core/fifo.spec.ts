@@ -29,3 +29,17 @@ test('Fifo behaves like an array under pushes and removals at any position', () 
     { seed: SEED },
   );
 });
+
+test('Fifo has an entry at any position from its push until its removal', () => {
+  const fifo = new Fifo<Entry>();
+  const entries = [new Entry(), new Entry(), new Entry()];
+  const listPresence = (): boolean[] => entries.map((entry) => fifo.has(entry));
+  expect(listPresence()).toEqual([false, false, false]);
+
+  for (const entry of entries) fifo.push(entry);
+  expect(listPresence()).toEqual([true, true, true]);
+
+  fifo.remove(entries[0]!);
+  fifo.remove(entries[2]!);
+  expect(listPresence()).toEqual([false, true, false]);
+});

@@ -16,8 +16,8 @@
  * Only a lease that is still valid is restored, and only after its server was replaced. A lock that was released or revoked, or
  * that has disappeared from the same server, stays gone.
  *
- * A process that has known no earlier server does not pause, nor does version 1.10.0. The floor reveals their grants, unless
- * another restart loses it before the holder has reconnected. Other lock libraries leave no floor.
+ * A process that has known no earlier server does not pause. The floor reveals its grants, unless another restart loses it
+ * before the holder has reconnected. Other lock libraries leave no floor.
  */
 
 import { setImmediate } from 'node:timers/promises';
@@ -28,8 +28,8 @@ import { LockBackendError } from '../../../core/contract/errors.js';
 import { TIMEOUT_SHARES } from '../../../core/contract/timeout-shares.js';
 import { systemClock } from '../../../core/time/clock.js';
 import { withTimeout } from '../../../core/time/watchdog.js';
+import { Fifo, type FifoEntry } from '../../../core/util/fifo.js';
 import { ignoreErrors } from '../../../core/util/ignore-errors.js';
-import { YoungMap } from '../../../core/util/young-map.js';
 import { toBackendError } from '../client/redis.errors.js';
 import type { RedisConnections } from '../connections/redis.connections.js';
 import type { ServerInfo } from '../protocol/server-info.js';
@@ -51,7 +51,7 @@ const PING_AFTER_MS = 200;
 const REPLACED = new Error('Redis has restarted or failed over.');
 
 /** A held lock, as the recovery sees it. */
-export interface TrackedLock {
+export interface TrackedLock extends FifoEntry<TrackedLock> {
   /** `false` once the lease has ended or was revoked. */
   readonly isActive: boolean;
   /** Whether the last contact is older than `ms`. */
@@ -77,7 +77,8 @@ export interface RecoveryOptions {
 export class RestartRecovery {
   readonly servers: ServerWatcher;
   readonly #options: RecoveryOptions;
-  readonly #locks = new YoungMap<TrackedLock, TrackedLock>();
+  /** A linked list, because nearly all locks leave it before their first visit, and a map would hash each of them. */
+  readonly #locks = new Fifo<TrackedLock>();
   #period = new ServerPeriod();
   #replacedAt = -Infinity;
   #pausedUntil: number | undefined;
@@ -145,12 +146,12 @@ export class RestartRecovery {
 
   track(lock: TrackedLock): void {
     if (this.#isClosed) return;
-    this.#locks.set(lock, lock);
+    this.#locks.push(lock);
     this.#visitTimer ??= runInRootContext(() => setInterval(() => void this.#visitLocks(), VISIT_INTERVAL_MS).unref());
   }
 
   untrack(lock: TrackedLock): void {
-    this.#locks.delete(lock);
+    if (this.#locks.has(lock)) this.#locks.remove(lock);
   }
 
   close(): void {
@@ -202,7 +203,7 @@ export class RestartRecovery {
   async #visitLocks(): Promise<void> {
     if (this.#isVisiting) return;
     this.#isVisiting = true;
-    const locks = this.#locks.values();
+    const locks = [...this.#locks];
 
     try {
       for (let start = 0; start < locks.length && !this.#isClosed; start += LOCKS_PER_TURN) {

@@ -1,33 +1,43 @@
+/*
+ * One lock on one server. A renewal restores the lock if a new server has lost it, under the rules in `restart-recovery.ts`.
+ *
+ * | state       | meaning                                   | a renewal                | on success | on failure |
+ * | ----------- | ----------------------------------------- | ------------------------ | ---------- | ---------- |
+ * | confirmed   | the current server has confirmed the lock | is sent                  | confirmed  | ended      |
+ * | unconfirmed | that server has been replaced             | is sent                  | confirmed  | missing    |
+ * | missing     | a new server lacks the lock               | starts a restore at once | confirmed  | ended      |
+ * | restoring   | missing, and a restore is in flight       | shares that restore      | confirmed  | ended      |
+ * | ended       | released, lost or forgotten               | never sends a restore    | ended      | ended      |
+ *
+ * A request that throws changes no state, except that a restoring lock is missing again. Any state becomes ended through
+ * `release()` or `forget()`.
+ *
+ * A renewal that finds the lock needs no further evidence. But once the lock is missing, only a restore that is answered in
+ * time counts, because a later renewal could find what a delayed restore has written.
+ */
+
 import type { HoldWatcher, ReleaseRequest } from '../../../core/contract/backend.js';
-import type { ClockReading } from '../../../core/lease/hold-monitor.js';
-import { systemClock } from '../../../core/time/clock.js';
 import type { KeyNames } from '../protocol/key-names.js';
 import type { LockValue } from '../protocol/lock-value.js';
 import type { LockOperations } from '../protocol/lock.operations.js';
-import { type RestartRecovery, SHORT_PAUSE_MS, type TrackedLock } from './restart-recovery.js';
+import { LockConfirmation } from './lock-confirmation.js';
+import { LockWatch, type WatchedLock } from './lock-watch.js';
+import type { RestartRecovery } from './restart-recovery.js';
 import { getAgeMs, readClocks, type ServerPeriod } from './server-period.js';
 
-/** Longer than the time between two renewals of the default lease, which therefore needs no check. */
-const CHECK_AFTER_MS = 5_000;
+/** The monotonic time just before the request was sent, or `false` if the lock is no longer held. */
+type RenewalResult = number | false;
 
-/**
- * One lock on one server. A renewal restores it if a new server has lost it, under the rules in `restart-recovery.ts`.
- *
- * A renewal that finds the lock needs no further evidence. But once the lock was missing, only a restore that is answered in
- * time counts, because a later renewal could find what a delayed restore has written.
- */
-export class RestorableLock implements TrackedLock {
-  /** When a reply first showed that the server of `#period` has the lock, in monotonic ms. */
-  #storedAt = systemClock.mono();
-  #checkedAt = -Infinity;
-  /** The period of the server that last had the lock, and when the request that showed it was sent. */
-  #period: ServerPeriod;
-  #confirmedAt: ClockReading;
-  #watcher: HoldWatcher | undefined;
-  #renewalsInFlight = 0;
+export class RestorableLock implements WatchedLock {
+  /** Its period tells the states confirmed and unconfirmed apart. */
+  #confirmation: LockConfirmation;
+  /** Set in the states missing and restoring. It stays set when such a lock ends. */
   #isMissing = false;
-  #restoring: Promise<number | false> | undefined;
+  /** The restore in flight. */
+  #restoring: Promise<RenewalResult> | undefined;
   #isEnded = false;
+  #renewalsInFlight = 0;
+  #watch: LockWatch | undefined;
 
   /** @param sentAt when the granting request was sent, in monotonic ms */
   constructor(
@@ -37,48 +47,44 @@ export class RestorableLock implements TrackedLock {
     private readonly operations: LockOperations,
     private readonly recovery: RestartRecovery,
   ) {
-    this.#period = recovery.period;
-    this.#confirmedAt = { mono: sentAt, wall: systemClock.wall() - (this.#storedAt - sentAt) };
+    this.#confirmation = LockConfirmation.fromGrant(recovery.period, sentAt);
   }
 
   /** Without a watcher, nothing tells whether the lease is still valid. */
   get isActive(): boolean {
-    return !this.#isEnded && this.#watcher?.isActive?.() === true;
+    return !this.#isEnded && this.#watch?.holder.isActive?.() === true;
   }
 
-  watch(watcher: HoldWatcher): void {
-    this.#watcher = watcher;
-    this.recovery.track(this);
+  get isRenewing(): boolean {
+    return this.#renewalsInFlight > 0;
   }
 
-  needsPing(ms: number): boolean {
-    return this.#period === this.recovery.period && getAgeMs(this.#lastContact) > ms;
+  get isUnconfirmed(): boolean {
+    return this.#confirmation.period !== this.recovery.period;
   }
 
-  checkIfDue(): void {
-    const now = systemClock.mono();
-    const isDue = now - Math.max(this.#confirmedAt.mono, this.#checkedAt) > CHECK_AFTER_MS;
-    if (!isDue || this.#period !== this.recovery.period) return;
-
-    // No second check starts before this one has ended. One that fails is repeated.
-    this.#checkedAt = Infinity;
-    const onSettled = (): void => void (this.#checkedAt = now);
-    this.#renewIfMissing().then(onSettled, onSettled);
+  get confirmation(): LockConfirmation {
+    return this.#confirmation;
   }
 
-  renewIfUnconfirmed(cause: Error): void {
-    if (this.#period === this.recovery.period || this.#renewalsInFlight > 0) return;
-    this.#watcher?.suspected(cause);
+  /** Starts the periodic visits of the recovery. */
+  watch(holder: HoldWatcher): void {
+    this.#watch = new LockWatch(this, holder);
+    this.recovery.track(this.#watch);
   }
 
-  /** @returns the monotonic time just before the request was sent, or `false` if the lock is no longer held */
-  async renew(leaseMs: number): Promise<number | false> {
+  async isStored(): Promise<boolean> {
+    const holds = await this.operations.inspect(this.names);
+    return holds.some(({ token }) => token === this.value.first);
+  }
+
+  async renew(leaseMs: number): Promise<RenewalResult> {
     this.#renewalsInFlight++;
 
     try {
-      const sentAt = await this.#renewOrRestore(leaseMs);
-      if (sentAt === false) this.forget();
-      return sentAt;
+      const result = await this.#renewOrRestore(leaseMs);
+      if (result === false) this.forget();
+      return result;
     } finally {
       this.#renewalsInFlight--;
     }
@@ -91,79 +97,62 @@ export class RestorableLock implements TrackedLock {
     return this.#restoring ? this.#restoring.then(send, send) : send();
   }
 
-  /** Prevents any further restore. */
+  /** Ends the lock without a release, which prevents any further restore. */
   forget(): void {
     this.#isEnded = true;
-    this.recovery.untrack(this);
+    if (this.#watch) this.recovery.untrack(this.#watch);
   }
 
-  get #lastContact(): ClockReading {
-    const pingedAt = this.#period.lastPing?.sentAt;
-    return pingedAt && pingedAt.mono > this.#confirmedAt.mono ? pingedAt : this.#confirmedAt;
+  #renewOrRestore(leaseMs: number): Promise<RenewalResult> {
+    return this.#isMissing ? this.#joinRestore(leaseMs) : this.#sendRenewal(leaseMs);
   }
 
-  /** A replica that lacks the lock may have taken over unseen, and the pause for it was short. */
-  get #restoreWithinMs(): number {
-    const { lastPing, restoreWithinMs } = this.#period;
-    const hadNoReplica = lastPing && lastPing.sentAt.mono > this.#storedAt && !lastPing.hasFoundReplicas;
-    return hadNoReplica ? restoreWithinMs : Math.min(restoreWithinMs, SHORT_PAUSE_MS);
-  }
+  async #sendRenewal(leaseMs: number): Promise<RenewalResult> {
+    const confirmedPeriod = this.#confirmation.period;
+    const { period } = this.recovery;
+    const startedAt = readClocks();
 
-  /** The renewal ends the lease, unless the server was replaced. */
-  async #renewIfMissing(): Promise<void> {
-    const holds = await this.operations.inspect(this.names);
-    const isStored = holds.some(({ token }) => token === this.value.first);
-    if (!isStored && this.isActive) this.#watcher?.suspected(new Error('Redis no longer has the lock.'));
-  }
-
-  async #renewOrRestore(leaseMs: number): Promise<number | false> {
+    const result = await this.operations.renew(this.names, this.value.text, leaseMs);
+    if (result === false) return await this.#handleMissingLock(confirmedPeriod, leaseMs);
+    // A concurrent renewal has found the lock missing.
     if (this.#isMissing) return await this.#joinRestore(leaseMs);
 
-    const confirmedPeriod = this.#period;
-    const { period } = this.recovery;
-    const startedAt = readClocks();
-    const sentAt = await this.operations.renew(this.names, this.value.text, leaseMs);
-    if (sentAt !== false) return this.#acceptRenewal(period, startedAt, sentAt, leaseMs);
+    const isLatest = startedAt.mono > this.#confirmation.sentAt.mono;
+    if (isLatest) this.#confirmation = this.#confirmation.next(period, startedAt);
+    return result;
+  }
 
+  /** @param confirmedPeriod the period of the lock's confirmation when the failed renewal was sent */
+  async #handleMissingLock(confirmedPeriod: ServerPeriod, leaseMs: number): Promise<RenewalResult> {
     await this.recovery.identify(this.names.key);
-    // The lock has expired or was deleted.
+    // The server is the same, so the lock has expired or was deleted.
     if (confirmedPeriod === this.recovery.period) return false;
-    // A concurrent renewal has restored the lock since.
-    if (confirmedPeriod !== this.#period) return await this.#renewOrRestore(leaseMs);
 
-    this.#isMissing = true;
-    return await this.#joinRestore(leaseMs);
+    const wasRestoredMeanwhile = confirmedPeriod !== this.#confirmation.period;
+    if (!wasRestoredMeanwhile) this.#isMissing = true;
+    return await this.#renewOrRestore(leaseMs);
   }
 
-  #acceptRenewal(
-    period: ServerPeriod,
-    startedAt: ClockReading,
-    sentAt: number,
-    leaseMs: number,
-  ): number | Promise<number | false> {
-    if (this.#isMissing) return this.#joinRestore(leaseMs);
-    if (startedAt.mono > this.#confirmedAt.mono) this.#confirm(period, startedAt);
-    return sentAt;
+  #joinRestore(leaseMs: number): Promise<RenewalResult> {
+    this.#restoring ??= this.#restore(leaseMs).finally(() => (this.#restoring = undefined));
+    return this.#restoring;
   }
 
-  #joinRestore(leaseMs: number): Promise<number | false> {
-    return (this.#restoring ??= this.#restore(leaseMs).finally(() => (this.#restoring = undefined)));
-  }
-
-  async #restore(leaseMs: number): Promise<number | false> {
+  async #restore(leaseMs: number): Promise<RenewalResult> {
     const { period } = this.recovery;
     const startedAt = readClocks();
-    const contact = this.#lastContact;
-    const isInTime = (): boolean => getAgeMs(contact) < this.#restoreWithinMs;
+    const confirmation = this.#confirmation;
+    const { lastContact } = confirmation;
+    const isInTime = (): boolean => getAgeMs(lastContact) < confirmation.restoreWithinMs;
 
     if (this.isActive && isInTime()) {
-      const unusedForMs = Math.max(getAgeMs(contact), startedAt.mono - this.#period.successorsGrantSince);
-      const sentAt = await this.operations.restore(this.names, this.value.text, leaseMs, unusedForMs);
+      const unusedForMs = Math.max(getAgeMs(lastContact), startedAt.mono - confirmation.period.successorsGrantSince);
+      const result = await this.operations.restore(this.names, this.value.text, leaseMs, unusedForMs);
 
-      if (sentAt !== false && isInTime()) {
+      if (result !== false && isInTime()) {
         this.#isMissing = false;
-        this.#confirm(period, startedAt);
-        return sentAt;
+        this.#confirmation = confirmation.next(period, startedAt);
+        return result;
       }
     }
 
@@ -171,11 +160,5 @@ export class RestorableLock implements TrackedLock {
     const request = { used: this.value.count };
     if (!this.#isEnded) this.operations.release(this.names, this.value.text, request).catch(() => undefined);
     return false;
-  }
-
-  #confirm(period: ServerPeriod, at: ClockReading): void {
-    if (period !== this.#period) this.#storedAt = systemClock.mono();
-    this.#period = period;
-    this.#confirmedAt = at;
   }
 }
