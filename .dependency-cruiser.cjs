@@ -35,6 +35,7 @@ const CORE_LAYERS = [
   'time',
   'warnings',
   'contract',
+  'unhandled-errors',
   'keys',
   'diagnostics',
   'backend',

@@ -14,8 +14,8 @@
 import { createFailedHolderError } from '../contract/usage-errors.js';
 import type { InternalLease } from '../lease/internal-lease.js';
 import { describeCaller } from '../operations/describe-lock.js';
+import { tolerateFailedCall } from '../unhandled-errors/failed-calls.js';
 import type { Call } from './call.js';
-import { warnIfUnhandled } from './unhandled-error.js';
 
 /** After this wait for its holder, a nested call warns, and a failure of that holder refuses it. */
 export const CALL_WARNING_MS = 750;
@@ -33,6 +33,5 @@ export function findHolderFailure(call: Call, holder: InternalLease, waitingSinc
 
   const caller = describeCaller(call.settings);
   const error = createFailedHolderError(caller, { key: storeKey, backend });
-  const message = `Nobody has handled the error of ${caller}, which has not run. ${error.message}`;
-  return warnIfUnhandled(error, { id: 'reentrancy-call-failed', message });
+  return tolerateFailedCall(error, { caller });
 }

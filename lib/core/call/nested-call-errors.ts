@@ -4,8 +4,8 @@ import { isLockError, LockUsageError } from '../contract/errors.js';
 import { createUnawaitedCallError } from '../contract/usage-errors.js';
 import type { InternalLease } from '../lease/internal-lease.js';
 import { describeCaller } from '../operations/describe-lock.js';
+import { tolerateFailedCall } from '../unhandled-errors/failed-calls.js';
 import type { Call } from './call.js';
-import { warnIfUnhandled } from './unhandled-error.js';
 
 /** Not a busy error, because `onBusy` would silently skip a step that the holder may be waiting for. */
 export function createHiddenWaitError({ settings }: Call, holder: InternalLease): Error {
@@ -26,7 +26,6 @@ export function toUnawaitedError(error: unknown, { settings }: Call, lost: Inter
 
 /** @param holder the lease whose code has started the call, and may be waiting for it */
 function toFailedCallError<E extends Error>(error: E, caller: string, holder?: InternalLease): E {
-  const message = `Nobody has handled the error of ${caller}, which has not run. ${error.message}`;
   const hasHolderEnded = (): boolean => holder !== undefined && holder.holderState !== 'running';
-  return warnIfUnhandled(error, { id: 'reentrancy-call-failed', message, mayHaveEndedScript: hasHolderEnded });
+  return tolerateFailedCall(error, { caller, mayHaveEndedScript: hasHolderEnded });
 }

@@ -3,15 +3,14 @@
  * error must not end the process if it belongs to a task that nobody awaits. The task gets the error unchanged.
  */
 
-import { warnIfUnhandled } from '../../core/call/unhandled-error.js';
+import { tolerateTaskError } from '../../core/unhandled-errors/task-refusals.js';
 import { UnitOfWork } from '../transaction/scope/unit-of-work.js';
 
 /** On MySQL and MariaDB, the session is read-only from this package's COMMIT or ROLLBACK until that of the client. */
 const READ_ONLY = 'Cannot execute statement in a READ ONLY transaction';
 
-const MESSAGE =
-  'Nobody has handled the error of a task that a fenced transaction has started. Its query was refused, because the ' +
-  'transaction had ended. Add `await` to every query in the transaction callback.';
+const EXPLANATION =
+  'Its query was refused, because the transaction had ended. Add `await` to every query in the transaction callback.';
 
 /**
  * Passes on the reply to a query of a transaction. Call it in the async context of that query.
@@ -31,7 +30,5 @@ export async function watchLateQuery(reply: unknown, refusal: RegExp): Promise<u
 export function tolerateLateQuery(unit: UnitOfWork | undefined, error: unknown, refusal: RegExp): void {
   if (!unit || unit.acceptsParts || !(error instanceof Error)) return;
   const isRefused = refusal.test(error.message) || error.message.includes(READ_ONLY);
-  if (!isRefused) return;
-  unit.noteRefusal();
-  warnIfUnhandled(error, { id: 'fencing-call-failed', message: MESSAGE });
+  if (isRefused) tolerateTaskError(unit, error, EXPLANATION);
 }

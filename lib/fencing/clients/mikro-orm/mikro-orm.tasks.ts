@@ -1,7 +1,7 @@
 // Handles the queries of a task that a failed call has not awaited. A later query is refused,
 // which must not end the process.
 
-import { findWarningError } from '../../../core/call/unhandled-error.js';
+import { findWarningError } from '../../../core/unhandled-errors/rejection-listener.js';
 import { LockUsageError } from '../../../core/contract/errors.js';
 import { intercept, type Method } from '../../../core/util/intercept.js';
 import { getFields } from '../../check/result-rows.js';

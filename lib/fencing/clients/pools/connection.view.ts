@@ -11,7 +11,7 @@ import { createView } from '../../transaction/client/create-view.js';
 import { controlsTransaction, getSql, needsSession } from '../../transaction/statements/transaction-control.js';
 import { createLateQueryError } from '../../transaction/transaction.errors.js';
 import { warnAtCallSite } from '../../check/warn-at-call-site.js';
-import { toTaskRefusal } from '../../../core/call/task-refusals.js';
+import { toTaskRefusal } from '../../../core/unhandled-errors/task-refusals.js';
 import type { StatementMonitor } from '../../transaction/statements/statement.monitor.js';
 import { hasMethods, type Methods, runInTransaction } from '../../transaction/client/transaction-client.js';
 

@@ -9,22 +9,20 @@
  */
 
 import { enclosingTransaction } from '../../../core/async-context/enclosing-transaction.js';
-import { warnIfUnhandled } from '../../../core/call/unhandled-error.js';
+import { tolerateTaskError } from '../../../core/unhandled-errors/task-refusals.js';
 import { getFields } from '../../check/result-rows.js';
 
 /** PostgreSQL's code for a statement in an aborted transaction. */
 export const IN_FAILED_TRANSACTION = '25P02';
 
-const MESSAGE =
-  'Nobody has handled the error of a task that a fenced transaction has started. Its query has failed, because that ' +
-  'transaction had already failed or ended. Await the query, or start independent work in detached().';
+const EXPLANATION =
+  'Its query has failed, because that transaction had already failed or ended. Await the query, or start independent work ' +
+  'in detached().';
 
 /** Call this with the client's error for a query whose transaction had already failed or ended. */
 export function toDoomedQueryError(error: unknown): unknown {
   const transaction = enclosingTransaction.getStore();
-  if (!transaction) return error;
-  transaction.noteRefusal();
-  return warnIfUnhandled(error as Error, { id: 'fencing-call-failed', message: MESSAGE });
+  return transaction ? tolerateTaskError(transaction, error as Error, EXPLANATION) : error;
 }
 
 /** Like {@link toDoomedQueryError}, but only if PostgreSQL has rejected the query for an aborted transaction. */

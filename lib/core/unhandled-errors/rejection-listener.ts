@@ -1,5 +1,20 @@
-// A call that nobody awaits has nobody to catch its error, and Node ends the process for an unhandled rejection. The
-// rejected promise may be one of the application, so only a listener on the process can tell that this has happened.
+/*
+ * A call that nobody awaits has nobody to catch its error, and Node ends the process for an unhandled rejection. That would
+ * be too harsh where this package has refused the call, because the refusal has already kept the data safe. This folder
+ * "tolerates" those errors: they are thrown as usual, but become a warning if nobody handles them.
+ *
+ * | the error of                                   | is tolerated by                | and sets the exit code to 1 |
+ * | ---------------------------------------------- | ------------------------------ | --------------------------- |
+ * | a nested call that has waited for its holder   | `tolerateFailedCall`           | if that holder has ended    |
+ * | a nested call whose holder has given up        | `tolerateFailedCall`           | no                          |
+ * | an `emitAsync()` that has stopped waiting      | `tolerateFailedCall`           | yes                         |
+ * | a refusal in a fenced transaction              | `toTaskRefusal`                | no                          |
+ * | a query whose transaction has failed or ended  | `tolerateTaskError`            | no                          |
+ * | a lock or a `once()` inside a transaction      | `tolerateRefusalInTransaction` | unless that one is fenced   |
+ *
+ * The rejected promise may be one of the application, so only a listener on the process can tell that nobody has handled it.
+ * This file has that listener. It leaves every other error to Node.
+ */
 
 import { warn } from '../warnings/warn.js';
 import type { WarningId } from '../warnings/warning-catalogue.js';
@@ -12,7 +27,7 @@ interface Warning {
   readonly id: WarningId;
   readonly message: string;
   /** Whether the error may have ended the work of a script, which must then not report success. */
-  readonly mayHaveEndedScript?: () => boolean;
+  readonly mayHaveEndedScript?: (() => boolean) | undefined;
 }
 
 /** `fatal` stands for an error that is left to Node, whatever its causes are. */
