@@ -47,6 +47,7 @@ class Fleet {
   #lastTick = 0;
   #ticksUntilFault = this.#drawGap();
   #faultCount = 0;
+  #isStopping = false;
   readonly #history: [tick: number, line: string][] = [];
   #pendingFault: { readonly tick: number; readonly at: number; readonly cpuWaitMs: () => number } | undefined;
 
@@ -104,6 +105,8 @@ class Fleet {
 
   async #injectFault(child: Instance, tick: number, clockOffsetMs: number, afterMs: number): Promise<void> {
     await sleep(afterMs);
+    // Nothing would stop the replacement of a killed instance.
+    if (this.#isStopping) return;
     const isKilled = this.#random() < 0.6;
     if (!child.kill(isKilled ? 'SIGKILL' : 'SIGSTOP')) return;
     this.#record(child, { tick, event: isKilled ? 'was killed' : 'was stopped', at: now() });
@@ -119,6 +122,7 @@ class Fleet {
 
   /** Shuts all instances down gracefully, as in a deployment. */
   async stop(): Promise<void> {
+    this.#isStopping = true;
     await Promise.all(
       [...this.#running].map(async (child) => {
         child.kill('SIGCONT');
