@@ -234,7 +234,7 @@ describe('parallel branches, of which one fails while the other reads', () => {
     const accounts = await startAccounts(code);
     example.sendLetter.mockRejectedValue(new Error('No address'));
     const gate = delayRead();
-    const closing = expect(accounts.closeYear(7)).rejects.toThrow('No address');
+    const closing = getResultOrCode(() => accounts.closeYear(7));
     await gate.entered;
     return { accounts, gate, closing };
   }
@@ -244,14 +244,16 @@ describe('parallel branches, of which one fails while the other reads', () => {
     const depositing = accounts.deposit(7, 50);
     expect(await isKeyFree()).toBe(false);
     gate.open();
-    await Promise.all([closing, depositing]);
+    expect(await closing).toEqual(new Error('No address'));
+    await depositing;
     expect(listBalances()).toEqual([102, 152]);
   });
 
   it('lose that deposit with Promise.all()', async () => {
     const code = replacePassage(await readExample('Parallel branches'), 'allSettled', 'all');
     const { accounts, gate, closing } = await closeYear(code);
-    await Promise.all([closing, accounts.deposit(7, 50)]);
+    expect(await closing).toEqual(new Error('No address'));
+    await accounts.deposit(7, 50);
     gate.open();
     await until(() => writes.length === 2);
     expect(listBalances()).toEqual([150, 102]);
