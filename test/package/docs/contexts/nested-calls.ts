@@ -4,6 +4,7 @@ import { Locked } from 'nestjs-locked';
 export const id = 7;
 export const amount = 5;
 export const amounts = [1, 2];
+export const balance = 100;
 
 export const balances = {
   read: (_id: number): Promise<number> => Promise.resolve(100),
