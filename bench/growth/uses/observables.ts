@@ -3,6 +3,12 @@ import { Locked } from 'nestjs-locked';
 import { concat, defer, firstValueFrom, lastValueFrom, NEVER, Observable, of, range } from 'rxjs';
 import { type Trial, use, type Use, type Uses } from '../trial.js';
 
+type Ending = 'complete' | 'never';
+
+function emitOne(ending: Ending): Observable<number> {
+  return ending === 'complete' ? of(1) : concat(of(1), NEVER);
+}
+
 @Injectable()
 class Feeds {
   @Locked('feed:<id>')
@@ -16,9 +22,8 @@ class Feeds {
   }
 
   @Locked('tree')
-  descend(levels: number, ending: 'complete' | 'never' = 'complete'): Observable<number> {
-    if (levels > 1) return this.descend(levels - 1, ending);
-    return ending === 'complete' ? of(1) : concat(of(1), NEVER);
+  descend(levels: number, ending: Ending = 'complete'): Observable<number> {
+    return levels > 1 ? this.descend(levels - 1, ending) : emitOne(ending);
   }
 
   @Locked('tree', { reentrant: true })
@@ -27,8 +32,8 @@ class Feeds {
   }
 
   @Locked('tree')
-  async prepareLevel(levels: number, source: Observable<number> = of(1)): Promise<Observable<number>> {
-    return levels > 1 ? await this.prepareLevel(levels - 1, source) : source;
+  async prepareLevel(levels: number, ending: Ending = 'complete'): Promise<Observable<number>> {
+    return levels > 1 ? await this.prepareLevel(levels - 1, ending) : emitOne(ending);
   }
 }
 
@@ -61,7 +66,7 @@ export const OBSERVABLE_USES: Uses = {
   ),
   'n levels that each resolve to one, which the subscriber leaves': withFeeds(100, (t, feeds) =>
     t.measure(async () => {
-      await firstValueFrom(await feeds.prepareLevel(t.n, concat(of(1), NEVER)));
+      await firstValueFrom(await feeds.prepareLevel(t.n, 'never'));
       // This call waits until all levels have ended.
       await lastValueFrom(feeds.descend(1));
     }),
