@@ -74,13 +74,21 @@ describe('an imitation of ElastiCache Serverless, which reports run_id:0 and no 
   }
 
   it.concurrent(
-    'is refused unless the application accepts the risk, and fails the check of `doctor`',
+    'is refused unless the application accepts the risk',
     withSetup(async (setup) => {
       const network = await setup.proxy(await setup.server());
       imitate(network);
 
       await expect(startAndLock(network.url)).rejects.toThrow(/ElastiCache Serverless[^]*redis-eviction/);
       expect(await startAndLock(network.url, { strict: { allow: ['redis-eviction'] } })).toBe('done');
+    }),
+  );
+
+  it.concurrent(
+    'fails the check of `doctor`',
+    withSetup(async (setup) => {
+      const network = await setup.proxy(await setup.server());
+      imitate(network);
 
       const { stdout } = await runCli(['doctor', '--json', '--url', network.url]);
       const { checks } = JSON.parse(stdout) as { checks: { detail: string }[] };
