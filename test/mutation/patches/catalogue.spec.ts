@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { basename } from 'node:path';
+import { basename, dirname } from 'node:path';
 import { promisify } from 'node:util';
 import { splitPattern, readMutants } from '../../../scripts/support/mutants.mjs';
 import { findProject, listProjects } from '../../../scripts/support/projects.mjs';
@@ -16,16 +16,18 @@ const MUTANTS = readMutants();
 
 /** The titles of the rules for backends and for database clients are defined in these folders, not in a spec. */
 const SUITES = ['lib/testing/conformance', 'test/support/fencing/rules'];
-const RULES = SUITES.flatMap(readFolder);
+const RULES = SUITES.flatMap((folder) => readFolder(folder));
 
-function readFolder(folder: string): string[] {
-  return readdirSync(folder).map((file) => readFileSync(`${folder}/${file}`, 'utf8'));
+function readFolder(folder: string, prefix = ''): string[] {
+  const files = readdirSync(folder).filter((file) => file.startsWith(prefix));
+  return files.map((file) => readFileSync(`${folder}/${file}`, 'utf8'));
 }
 
-/** A large spec keeps its tests in a folder of the same name. */
+/** A large spec keeps its tests in a folder of the same name. Specs share tests through a `describe-` file beside them. */
 function readSpec(spec: string): string[] {
   const folder = spec.replace(/\.[^/]+$/, '');
-  return [readFileSync(spec, 'utf8'), ...(existsSync(folder) ? readFolder(folder) : [])];
+  const shared = readFolder(dirname(spec), 'describe-');
+  return [readFileSync(spec, 'utf8'), ...shared, ...(existsSync(folder) ? readFolder(folder) : [])];
 }
 
 /** Of `test:extras`, .ci/run has only the specs that it names. */
