@@ -67,10 +67,6 @@ export class EventQueue extends Fifo<Entry> {
     return this.#failure;
   }
 
-  has(entry: Entry): boolean {
-    return entry === this.head || entry.previous !== undefined;
-  }
-
   /** Whether the event may request the lock, and start its handler. */
   isTurnOf(entry: Entry): boolean {
     return !this.#takesTurns || entry === this.head;
