@@ -20,7 +20,7 @@ export function bypassQueryCache(source: DataSource): void {
   const skipInTransaction: Interceptor = (args, proceed) => {
     const runner = Object(args.at(-1)) as QueryRunner;
     const unit = findTransactionScope(getDataSource(runner))?.unit;
-    const isFenced = QueryMonitor.of(runner)?.unit !== undefined;
+    const isFenced = QueryMonitor.of(runner)?.isFenced === true;
     return isFenced || (unit?.sharesCaller && !unit.isSettled) ? Promise.resolve() : proceed(...args);
   };
 
