@@ -7,13 +7,16 @@ interface Failure {
   readonly expiresAt: number;
 }
 
-/** The keys whose latest request has failed. */
+/**
+ * Remembers the keys whose latest request to the backend has failed. If the wait of a call on such a key ends without a reply,
+ * `OutageDetector` reports an outage with that error as its cause, instead of a timeout.
+ */
 export class RecentFailures {
   /** By key, oldest first. */
   readonly #failures = new Map<string, Failure>();
 
   add(key: string, error: unknown, now: number): void {
-    // This makes room, and moves the key to the end of the map.
+    // `delete()` also evicts old entries, which makes room. Setting the key anew then moves it to the end of the map.
     this.delete(key, now);
     this.#failures.set(key, { error, expiresAt: now + TTL_MS });
   }

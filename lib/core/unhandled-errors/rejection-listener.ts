@@ -10,7 +10,11 @@
  * | an `emitAsync()` that has stopped waiting      | `tolerateFailedCall`           | yes                         |
  * | a refusal in a fenced transaction              | `toTaskRefusal`                | no                          |
  * | a query whose transaction has failed or ended  | `tolerateTaskError`            | no                          |
- * | a lock or a `once()` inside a transaction      | `tolerateRefusalInTransaction` | unless that one is fenced   |
+ * | a lock or a `once()` inside a transaction      | `tolerateRefusalInTransaction` | outside fenced transactions |
+ *
+ * In the first two rows, the holder is the code that has the lock and has made the call (see `holder-wait.ts`). It has "given
+ * up" if it has thrown while the call was waiting for it (see `failed-holder.ts`). The exit code is set where the error may
+ * have ended the main function of a script, which would otherwise exit with 0.
  *
  * The rejected promise may be one of the application, so only a listener on the process can tell that nobody has handled it.
  * This file has that listener. It leaves every other error to Node.
@@ -36,7 +40,8 @@ const registered = new WeakMap<object, Warning | 'fatal'>();
 /** Turns `error` into a warning if nobody handles it, unless the application listens for unhandled rejections itself. */
 export function warnIfUnhandled<E extends Error>(error: E, warning: Warning): E {
   registered.set(error, warning);
-  // Vitest reports no rejection at all if it finds a second listener.
+  // An existing listener is either this one, or one that must stay in charge. Vitest, for example, reports no rejection at all
+  // if it finds a second listener beside its own.
   if (process.listenerCount(EVENT) === 0) process.on(EVENT, onUnhandledRejection);
   return error;
 }
@@ -71,7 +76,8 @@ function onUnhandledRejection(reason: unknown): void {
     return;
   }
 
-  // This listener has made Node take another error as handled. Node now gets it again, and acts as its flags say.
+  // This error is not tolerated, but Node counts it as handled because a listener exists. So the listener removes itself, and
+  // rejects again. Node then acts as its flags say. If the process survives, the next `warnIfUnhandled()` listens again.
   process.off(EVENT, onUnhandledRejection);
   // oxlint-disable-next-line typescript/prefer-promise-reject-errors -- passes on whatever was thrown
   if (process.listenerCount(EVENT) === 0) void Promise.reject(reason);

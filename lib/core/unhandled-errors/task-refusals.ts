@@ -12,7 +12,12 @@ import { type EnclosingTransaction, enclosingTransaction } from '../async-contex
 import { LockUsageError } from '../contract/errors.js';
 import { failIfUnhandled, findWarningError, warnIfUnhandled } from './rejection-listener.js';
 
-/** Call this with a refusal that the calling code is about to get. Any other error is left alone. */
+/**
+ * Call this with a refusal (a LockUsageError) that the calling code is about to get. Inside a fenced transaction, it becomes a
+ * warning if nobody handles it. Any other error is left alone.
+ *
+ * @returns the same error
+ */
 export function toTaskRefusal<E>(error: E): E {
   const transaction = enclosingTransaction.getStore();
   if (!(error instanceof LockUsageError) || !transaction) return error;
@@ -37,9 +42,12 @@ export function tolerateTaskError<E extends Error>(
 /**
  * Call this with the refusal of a lock or a `once()` inside a transaction, which need not be a fenced one.
  *
- * A fenced transaction passes the error of its whole call to {@link toCallError}. With another transaction, the time tells
- * the two apart: Node reports a call that nobody awaits immediately, while an error that has failed the transaction arrives
- * after the reply to ROLLBACK. A synchronous driver hides that difference, so the warning also sets the exit code.
+ * If nobody awaits the refused call, a warning is enough. If the refusal fails the whole transaction, and nobody handles that,
+ * Node must end the process. A fenced transaction tells these cases apart by passing its own error to {@link toCallError}.
+ *
+ * With another transaction, only the timing differs. Node reports a call that nobody awaits immediately, while the error of the
+ * transaction arrives after the reply to ROLLBACK. So the error is tolerated only until the next `setImmediate()`. A synchronous
+ * driver hides that difference, so the warning also sets the exit code.
  */
 export function tolerateRefusalInTransaction(error: Error): void {
   const message = `Nobody has handled the error of a call inside a transaction. ${error.message}`;
@@ -53,16 +61,19 @@ export function tolerateRefusalInTransaction(error: Error): void {
   setImmediate(() => failIfUnhandled(error)).unref();
 }
 
-/** Returns the error with which a transaction fails, in place of `error`. Call it in the context of its caller. */
+/**
+ * Returns the error with which a whole transaction fails, in place of `error`. It is no longer tolerated, so Node ends the
+ * process if nobody handles it. Call this in the async context of the transaction's caller.
+ */
 export function toCallError(error: unknown): unknown {
   const refusal = findWarningError(error);
   // An enclosing transaction decides, because this call may be one of its tasks.
   if (!refusal || enclosingTransaction.getStore()) return error;
 
-  // A task may have the same refusal, and leave it unhandled later.
-  const own = error === refusal && error instanceof LockUsageError ? copyRefusal(error) : (error as object);
-  failIfUnhandled(own);
-  return own;
+  // A task may have the same error object, and leave it unhandled later. That must stay a warning, so the caller gets a copy.
+  const callError = error === refusal && error instanceof LockUsageError ? copyRefusal(error) : (error as object);
+  failIfUnhandled(callError);
+  return callError;
 }
 
 function copyRefusal({ message, key, backend, cause, stack }: LockUsageError): LockUsageError {

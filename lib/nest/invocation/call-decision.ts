@@ -2,6 +2,15 @@
  * Decides what happens to a nested call: a call of a method with `transaction` from code that belongs to another
  * transaction, the outer one. That code may be a task that nobody awaits, so the outer transaction may be ending or may
  * have rolled back. `NestedCall` collects the facts, and acts on the decision.
+ *
+ * Usually, the outer method awaits the call. The call then joins the outer transaction, begins its own on another database
+ * client, or is refused. All other cases come from calls that nobody awaits.
+ *
+ * The "outer callback" is the body of the outer method. Its transaction stays open after it until its "parts" have ended: the
+ * joined methods, nested transactions and ORM operations that are still running (see `parts.ts`).
+ *
+ * A call that does not join is decided twice: at its start, and again when it has acquired its own lock, because the outer
+ * transaction may have moved on. Only the first decision can make it join, and only the second can refuse it.
  */
 
 /**
@@ -19,7 +28,7 @@ export type Fit = 'joinable' | 'obstacle' | 'other client';
  * - `running`: its callback or one of its parts is still running, and it can commit.
  * - `failing`: they are still running, but it is certain to roll back.
  * - `undoing joined methods`: it is rolling back, and a method had joined it.
- * - `closed`: it accepts no more parts in any other way. It is committing, rolling back, or settled.
+ * - `closed`: it is committing, has settled, or is rolling back although no method had joined it.
  */
 export type OuterPhase = 'running' | 'failing' | 'undoing joined methods' | 'closed';
 
@@ -52,7 +61,9 @@ export type CallDecision = 'join' | 'begin' | 'begin later' | 'refuse';
 
 /** What {@link getOuterPhase} reads of a unit of work. */
 export interface OuterTransaction {
+  /** Whether its callback, or a part that it waits for, is still running. */
   readonly acceptsParts: boolean;
+  /** Whether it is certain to roll back, or has done so. The age of the failure makes no difference here. */
   readonly failure: 'none' | 'recent' | 'old';
   readonly parts: { readonly hasJoinedMethod: boolean };
   readonly isSettled: boolean;
@@ -66,7 +77,8 @@ export function getOuterPhase(outer: OuterTransaction): OuterPhase {
 }
 
 export function decideCall({ fit, phase, outlived }: CallFacts): CallDecision {
-  // Without the pending `save()`, this task would have found the transaction closed. It must get the same result.
+  // See the example at `Outlived`. Without the pending `save()`, the timer would have found the transaction closed, and begun
+  // its own. The result must not depend on how long the `save()` takes.
   if (outlived === 'before the call') return 'begin later';
   if (fit === 'other client') return 'begin';
   const isJoinable = fit === 'joinable';
@@ -74,12 +86,13 @@ export function decideCall({ fit, phase, outlived }: CallFacts): CallDecision {
   switch (phase) {
     case 'running':
       if (isJoinable) return 'join';
-      // If the callback has ended without the call, the transaction does not wait for it, so the call can wait instead.
+      // A running callback may be awaiting the call, so waiting for its transaction could deadlock. A callback that has
+      // returned is not, so the call can safely wait until the transaction has settled.
       return outlived === 'during the call' ? 'begin later' : 'refuse';
     case 'failing':
       return isJoinable ? 'join' : 'refuse';
     case 'undoing joined methods':
-      // The call may be the second half of what a joined method has begun. Joining makes it fail too.
+      // The call may be the credit after a joined method's debit, which is being undone. Joining makes it fail too.
       return isJoinable ? 'join' : 'begin';
     case 'closed':
       // A later call, as from a timer that lives on, is independent work.

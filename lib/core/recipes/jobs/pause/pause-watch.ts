@@ -1,6 +1,12 @@
 /*
- * A tick of a paused job stays unsettled, but its caller returns at once, because a pause can last for days. Each process
- * that has left such a tick then polls the job's facts, and triggers the latest tick when the pause has ended.
+ * Runs a paused job once when it is resumed, so that the job need not wait for its next tick.
+ *
+ * 1. A tick is due during the pause. It does not run, and stays unsettled. Its caller returns at once, because a pause can
+ *    last for days.
+ * 2. This process remembers the newest of these deferred ticks, and polls the backend for the end of the pause, which is
+ *    stored in the job's facts (see `job-facts.ts`).
+ * 3. When the pause has ended, the process enqueues the latest tick. Other processes may do the same, and one of them runs
+ *    it, as with any tick. None does if the job was resumed with `skip`.
  */
 
 import { inspect } from 'node:util';
@@ -17,14 +23,17 @@ import { settleSkippedTicks } from './skipped-ticks.js';
 /** A job runs at most this long after another process has resumed it. */
 const POLL_INTERVAL_MS = 5_000;
 
-/** The newest tick that this process has left because of the pause. */
-interface LeftTick {
+/** The newest tick that this process has not run because of the pause. */
+interface DeferredTick {
   readonly tick: number;
+  /** Supplies the work and the async context of the call that was made for this tick. */
   readonly trigger: TickTrigger;
 }
 
 export class PauseWatch {
-  #left: LeftTick | undefined;
+  /** Set while this process polls. */
+  #deferred: DeferredTick | undefined;
+  /** Aborting it ends the sleep between two polls. */
   #wakeUp = new AbortController();
 
   constructor(
@@ -35,12 +44,13 @@ export class PauseWatch {
   }
 
   /** Keeps a tick that did not run because of the pause, and starts to poll for the end of that pause. */
-  leave(left: LeftTick, pause: Pause): void {
+  leave(deferred: DeferredTick, pause: Pause): void {
     const { catchUpTrigger, reusesPausedCalls } = this.job.settings;
+    // The caller is told that its work has not run, so that work must not run later. Only a catch-up can call the job anew.
     if (!catchUpTrigger && !reusesPausedCalls) return;
 
-    const isWatching = this.#left !== undefined;
-    this.#left = left;
+    const isWatching = this.#deferred !== undefined;
+    this.#deferred = deferred;
     if (isWatching) return;
 
     this.job.context.incidents.onJobPaused(this.job.key, pause.reason);
@@ -54,13 +64,13 @@ export class PauseWatch {
 
   async #runAfterPause(): Promise<void> {
     const now = await this.#waitForEnd();
-    const left = this.#left;
-    this.#left = undefined;
-    if (now === undefined || !left) return;
+    const deferred = this.#deferred;
+    this.#deferred = undefined;
+    if (now === undefined || !deferred) return;
 
     // The timer of an interval may not have fired for the latest tick yet.
-    const tick = Math.max(left.tick, this.job.definition.schedule.lastDue(now) ?? left.tick);
-    const trigger = this.job.settings.catchUpTrigger ?? left.trigger;
+    const tick = Math.max(deferred.tick, this.job.definition.schedule.lastDue(now) ?? deferred.tick);
+    const trigger = this.job.settings.catchUpTrigger ?? deferred.trigger;
     await trigger((work) => this.enqueue(tick, work));
   }
 
@@ -76,7 +86,7 @@ export class PauseWatch {
 
     while (!stopSignal.aborted) {
       await sleep(POLL_INTERVAL_MS, { signal: this.#wakeUp.signal, clock: context.clock });
-      // A check during the read needs another read.
+      // Replaced before the read, which may miss a resume. A `check()` during the read then ends the next sleep at once.
       this.#wakeUp = new AbortController();
       const snapshot = await retryThrottled(this.job, () => facts.refresh());
       if (!snapshot) break;

@@ -1,10 +1,15 @@
 /*
- * What operators need to know about a scheduled job, beside its record. The facts have their own mark, because a process
- * of an earlier release drops unknown fields of the record. They are stored as JSON, so the field names must not change.
- * All times are in ms since the Unix epoch, on the backend's clock.
+ * A scheduled job has two marks (short compare-and-set texts) in the backend:
  *
- * The record and the facts are written one after the other, and some processes write no facts. So the record decides
- * which runs exist, and the facts describe a run only if they name its start time.
+ * - Its record says which ticks are settled, and which run is in progress (see `job-record.ts`).
+ * - Its facts are everything else. Some decide whether a tick runs, such as the pause. Others are for operators, such as the
+ *   host of a run and the last error.
+ *
+ * The two are separate, because a process of an earlier release drops unknown fields of the record. The facts are stored as
+ * JSON, so the field names must not change. All times are in ms since the Unix epoch, on the backend's clock.
+ *
+ * The record and the facts are written one after the other, and some processes write no facts, for example because that
+ * write fails. So the record decides which runs exist, and the facts describe a run only if they name its start time.
  */
 
 import {
@@ -54,7 +59,7 @@ export interface JobFacts {
   readonly zoneOffsets?: readonly number[] | undefined;
   /** The latest tick that a starting process has reported as missed. */
   readonly missedUntil?: number | undefined;
-  /** The random ID of that report. */
+  /** The random ID of that report. If several processes try to report the tick, it tells them whose write has won. */
   readonly missedId?: string | undefined;
   /** The period of a job whose timer can fire up to one period after a tick. */
   readonly intervalMs?: number | undefined;
@@ -98,10 +103,12 @@ export function addStart(facts: JobFacts, { last }: JobRecord, origin: RunOrigin
 
 /** Adds the end of a run. Late runs end in any order, so no time goes back. Adding an end twice changes nothing. */
 export function addEnd(facts: JobFacts, { ended, outcome }: EndedRun, origin?: RunOrigin, error?: ErrorKind): JobFacts {
+  // With these defaults, any end is later than a missing success, and earlier than a missing failure.
   const { lastSuccess = -Infinity, failingSince = Infinity, lastError } = facts;
   const last = origin && origin.since >= (facts.last?.since ?? -Infinity) ? origin : facts.last;
 
   if (outcome === 'done') {
+    // A success ends a series of failures, unless that series has begun after it.
     const laterFailure = failingSince > ended ? facts.failingSince : undefined;
     return { ...facts, last, lastSuccess: Math.max(lastSuccess, ended), failingSince: laterFailure };
   }
@@ -114,7 +121,10 @@ export function addEnd(facts: JobFacts, { ended, outcome }: EndedRun, origin?: R
   };
 }
 
-/** @param maxLength the backend's limit. The texts are shortened to their share of it, which built-in backends never need */
+/**
+ * @param maxLength the backend's limit for a mark. The reason of a pause may use a fifth of it, and each of the four names of
+ * hosts and instances a twenty-fifth. Longer texts are shortened, which built-in backends never need
+ */
 export function serializeJobFacts(facts: JobFacts, maxLength: number): string {
   const { pause, run, last } = facts;
   const shortenOrigin = (origin: RunOrigin): RunOrigin => ({

@@ -1,6 +1,7 @@
 /*
- * Decides whether the backend has lost a pause, or its end, that this process has seen. The backend may have lost the job's
- * facts, or have gone back to an earlier copy of them.
+ * `pauseJob()` and `resumeJob()` store a job's pause in the backend (see `job-facts.ts`). If the backend loses its data, or
+ * goes back to an earlier copy, a paused job would run again, or a resumed job would stop. So each process remembers the latest
+ * pause that it has seen, and stores it again if the stored one is older or missing.
  *
  * Pauses are ordered by their start, and an ended pause is newer than the same pause without its end. A resumed job keeps
  * its ended pause, so the stored pause only goes back in that order if data was lost.
@@ -16,12 +17,14 @@ export function restorePause(stored: JobFacts, known: PauseFacts): JobFacts | un
   const { pause } = known;
   if (!pause || !isNewer(pause, stored.pause)) return undefined;
 
-  // An operator may have resumed the job while its pause was missing.
+  // An operator may have resumed the job while its pause was missing. That call found no pause to end, and was stored as
+  // `idleResume`. It ends the restored pause.
   const resumedAt = getLastResumeTime(stored);
   const hasEndedSince = pause.until === undefined && resumedAt >= pause.since;
-  const isSkipped = hasEndedSince && stored.idleResume?.at === resumedAt && stored.idleResume.skip;
-  const skips = [stored.skippedUntil, known.skippedUntil, isSkipped ? resumedAt : undefined];
-  const skippedUntil = Math.max(...skips.map((time) => time ?? -Infinity));
+  const wasResumedWithSkip = hasEndedSince && stored.idleResume?.at === resumedAt && stored.idleResume.skip;
+  // The ticks that any `resumeJob({ skip: true })` has skipped stay skipped, so the latest of these times counts.
+  const skipTimes = [stored.skippedUntil, known.skippedUntil, wasResumedWithSkip ? resumedAt : undefined];
+  const skippedUntil = Math.max(...skipTimes.map((time) => time ?? -Infinity));
 
   return {
     ...stored,
