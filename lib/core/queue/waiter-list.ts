@@ -1,8 +1,8 @@
-import { setMaxListeners } from 'node:events';
 import { type Busy, isBusy } from '../contract/backend.js';
 import type { ClockTimer } from '../time/clock.js';
 import type { LockerContext } from '../lease/context.js';
 import { type LockBackendError, LockTimeoutError } from '../contract/errors.js';
+import { onAbort, type StopSignal } from '../util/cancellation.js';
 import { Fifo, type FifoEntry } from '../util/fifo.js';
 import type { AdmissionWait } from './admission-wait.js';
 import type { Caller, WaitingCall } from '../lease/caller.js';
@@ -122,19 +122,13 @@ export class WaiterList<Granted> {
     return waiter;
   }
 
-  #rejectOnAbort(waiter: Waiter<Granted>, signal: AbortSignal): void {
-    const onAbort = (): void => {
-      // `once` has removed this listener already. Removing it again would search through all the others.
+  #rejectOnAbort(waiter: Waiter<Granted>, signal: StopSignal): void {
+    waiter.removeAbortListener = onAbort(signal, () => {
+      // The signal drops this listener by itself. Removing it again would search through all the others.
       waiter.removeAbortListener = undefined;
       this.#reject(waiter, this.errors.createAbortedError(signal.reason));
       this.onWaiterLeft();
-    };
-
-    // Many waiters may share one signal, such as that of a request or of shutdown. Every listener is removed again,
-    // so this is not a leak.
-    setMaxListeners(0, signal);
-    signal.addEventListener('abort', onAbort, { once: true });
-    waiter.removeAbortListener = () => signal.removeEventListener('abort', onAbort);
+    });
   }
 
   #suspend(waiter: Waiter<Granted>): boolean {

@@ -1,4 +1,4 @@
-import { setMaxListeners } from 'node:events';
+import { type Cancellation, onAbort, type StopSignal } from './cancellation.js';
 
 /**
  * Aborts `target` when `source` aborts. Unlike with `AbortSignal.any()`, the link can be removed. Node keeps that link
@@ -6,15 +6,7 @@ import { setMaxListeners } from 'node:events';
  *
  * @returns a function that removes the link
  */
-export function forwardAbort(source: AbortSignal | undefined, target: AbortController): () => void {
-  const abort = (): void => target.abort(source?.reason);
-
-  if (source?.aborted) abort();
-  else if (source) {
-    // Many calls may share one source.
-    setMaxListeners(0, source);
-    source.addEventListener('abort', abort);
-  }
-
-  return () => source?.removeEventListener('abort', abort);
+export function forwardAbort(source: StopSignal | undefined, target: AbortController | Cancellation): () => void {
+  if (!source) return () => undefined;
+  return onAbort(source, () => target.abort(source.reason));
 }

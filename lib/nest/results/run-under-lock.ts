@@ -1,3 +1,4 @@
+import type { StopSignal } from '../../core/util/cancellation.js';
 import type { LeaseOrSet } from '../metadata/lock.rule.js';
 
 /**
@@ -5,4 +6,4 @@ import type { LeaseOrSet } from '../metadata/lock.rule.js';
  *
  * @param signal ends the wait. It replaces the request's disconnect signal, so it must also abort when that one does
  */
-export type RunUnderLock = (callback: (held: LeaseOrSet) => unknown, signal?: AbortSignal) => Promise<unknown>;
+export type RunUnderLock = (callback: (held: LeaseOrSet) => unknown, signal?: StopSignal) => Promise<unknown>;

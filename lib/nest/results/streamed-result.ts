@@ -1,10 +1,10 @@
 // Finds out when a stream or generator from a locked method has ended, and ends it early if its lease or client is gone.
 
-import { setMaxListeners } from 'node:events';
 import { finished, type Readable } from 'node:stream';
 import { captureContext } from '../../core/async-context/root-context.js';
 import { LockLostError } from '../../core/contract/errors.js';
 import { setHolderState } from '../../core/lease/lost-holder.js';
+import { onAbort, type StopSignal } from '../../core/util/cancellation.js';
 import type { LeaseOrSet } from '../metadata/lock.rule.js';
 import { destroyWhenAbandoned } from './abandoned-stream.js';
 import { getStream, isAsyncGenerator, isStreamedByNest } from './result.kind.js';
@@ -14,7 +14,7 @@ export interface StreamingOptions {
   /** Whether losing the lease ends the stream or subscription. */
   readonly stopsWhenLost: boolean;
   /** Aborts when the HTTP response that receives the result is closed. */
-  readonly disconnectSignal?: AbortSignal | undefined;
+  readonly disconnectSignal?: StopSignal | undefined;
 }
 
 /**
@@ -65,7 +65,7 @@ export function bindToContext(generator: AsyncGenerator): AsyncIterableIterator<
 function waitForStreamEnd(
   stream: Readable,
   held: LeaseOrSet | undefined,
-  disconnectSignal: AbortSignal | undefined,
+  disconnectSignal: StopSignal | undefined,
 ): Promise<void> {
   return new Promise((resolve) => {
     const cleanup = [
@@ -80,31 +80,18 @@ function waitForStreamEnd(
   });
 }
 
-/** `stop` ends the call, but not a promise that is still running in its Observable or stream. */
+/**
+ * `stop` ends the call, but not a promise that is still running in its Observable or stream.
+ *
+ * @returns a function that stops watching. A reentrant call may end long before the lease that owns the signal.
+ */
 export function stopWhenLost(held: LeaseOrSet, stop: (reason: Error) => void): () => void {
-  return onAbort(held.signal, (reason) => {
+  const { signal } = held;
+
+  return onAbort(signal, () => {
+    const reason = signal.reason as Error;
     // The signal also asks a job or a leader to stop, whose lease stays valid.
     if (reason instanceof LockLostError) setHolderState(held, 'abandoned');
     stop(reason);
   });
-}
-
-/**
- * @returns a function that removes the listener. A reentrant call may end long before the lease that owns the signal.
- */
-function onAbort(signal: AbortSignal, listener: (reason: Error) => void): () => void {
-  const aborted = () => {
-    listener(signal.reason as Error);
-  };
-
-  if (signal.aborted) aborted();
-  else {
-    // All reentrant calls share the signal of the outermost lease.
-    setMaxListeners(0, signal);
-    signal.addEventListener('abort', aborted);
-  }
-
-  return () => {
-    signal.removeEventListener('abort', aborted);
-  };
 }

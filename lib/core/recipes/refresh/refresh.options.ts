@@ -37,11 +37,11 @@ export function prepareRefresh(options: RefreshOptions, defaults: Settings): Ref
   assertKnownOptions(options, ['fresh', 'stale', 'wait', 'lease', 'namespace', 'label', 'signal']);
   const { fresh, stale = 0, ...lockOptions } = options;
   const freshMs = parseDuration('fresh', fresh, { min: 1 });
-  const { signal, ...settings } = prepare(lockOptions, defaults);
+  const settings = prepare(lockOptions, defaults);
   return {
     freshMs,
     ttlMs: Math.ceil(freshMs + parseDuration('stale', stale)),
-    signal,
+    signal: lockOptions.signal,
     // A default `minHold` would delay the waiters after the value is ready.
     settings: { ...settings, ...NO_HOLD_LIMITS, signal: undefined, reentrant: true, role: 'cache' },
   };
