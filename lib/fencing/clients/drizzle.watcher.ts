@@ -29,6 +29,7 @@ const getSession = (db: unknown): Session => (db as { session: Session }).sessio
 /** Returns a query of the database, unless it lacks a member that the check needs. */
 export function findPreparedQuery(db: object): PreparedQuery | undefined {
   if (!checkInternals('Drizzle', db, ['session.prepareQuery', 'session.transaction'], CONSEQUENCE)) return undefined;
+  // This query is never sent. It only leads to the prototype of all prepared queries.
   const query = getSession(db).prepareQuery({ sql: '', params: [] });
   return checkInternals('Drizzle', query, ['client', 'queryString', 'execute'], CONSEQUENCE) ? query : undefined;
 }
@@ -39,6 +40,7 @@ export function guardQueries(db: object, tx: object, monitor: StatementMonitor, 
   const session = getSession(db);
 
   if (!sources.has(session.client)) watchSession(session);
+  // `watchSession()` has recorded this transaction like any other. It is the fenced one, so its queries need no check.
   sources.delete(getSession(tx).client);
   intercept(Object.getPrototypeOf(query) as object, 'execute', checkQuery);
   guardSource(monitor, session, advice);

@@ -1,5 +1,6 @@
 /*
- * Some clients refuse a query of a transaction that has ended before this package sees it. Like our own refusals, their
+ * If a transaction has ended, some clients refuse its queries themselves, before this package sees them.
+ * Like our own refusals, their
  * error must not end the process if it belongs to a task that nobody awaits. The task gets the error unchanged.
  */
 
@@ -28,6 +29,7 @@ export async function watchLateQuery(reply: unknown, refusal: RegExp): Promise<u
 
 /** Like {@link watchLateQuery}, for a client whose reply cannot be replaced. */
 export function tolerateLateQuery(unit: UnitOfWork | undefined, error: unknown, refusal: RegExp): void {
+  // While the transaction accepts parts, it has not ended, so the error has another cause.
   if (!unit || unit.acceptsParts || !(error instanceof Error)) return;
   const isRefused = refusal.test(error.message) || error.message.includes(READ_ONLY);
   if (isRefused) tolerateTaskError(unit, error, EXPLANATION);

@@ -9,6 +9,9 @@
  * | restoring   | missing, and a restore is in flight       | shares that restore      | confirmed  | ended      |
  * | ended       | released, lost or forgotten               | never sends a restore    | ended      | ended      |
  *
+ * "On failure" means that the server replies that it lacks the lock, or refuses the restore. A "period" is the time between
+ * two replacements of the server, as this process has seen them.
+ *
  * A request that throws changes no state, except that a restoring lock is missing again. Any state becomes ended through
  * `release()` or `forget()`.
  *
@@ -146,6 +149,7 @@ export class RestorableLock implements WatchedLock {
     const isInTime = (): boolean => getAgeMs(lastContact) < confirmation.restoreWithinMs;
 
     if (this.isActive && isInTime()) {
+      // The server refuses the restore if it has granted the key within this time.
       const unusedForMs = Math.max(getAgeMs(lastContact), startedAt.mono - confirmation.period.successorsGrantSince);
       const result = await this.operations.restore(this.names, this.value.text, leaseMs, unusedForMs);
 

@@ -17,7 +17,7 @@
  * | ---------- | -------------------------------------------------------------------- | -------------------- |
  * | `unlocked` | nothing in the subclass can lead to a lock                           | fails under `strict` |
  * | `suspect`  | the override shows no lock, but it may get one in another way        | logs a warning       |
- * | `harmless` | it keeps the lock, or it is a mock or a wrapper rather than new code | says nothing         |
+ * | `harmless` | it keeps the lock, or it is a mock or a wrapper on the instance      | says nothing         |
  *
  * There are also three kinds of override, and each has its own function: `judgeHandler()` for a base method with
  * `@UseLock`, and `judgeMethod()` and `judgeInstanceProperty()` for one with `@Locked`.
