@@ -25,7 +25,7 @@ const LOGIN_COMMAND = /^(auth|hello)$/i;
 /** The user of a login without a name. */
 const DEFAULT_USER = 'default';
 
-/** The login of one client of the application. Its options are never changed. */
+/** Tracks the login of one client of the application. The client's options are never changed. */
 export class ClientLogin {
   #latest: { readonly sent: Login; readonly configured: Login } | undefined;
 

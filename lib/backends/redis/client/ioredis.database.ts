@@ -2,7 +2,10 @@ import type { Redis } from 'ioredis';
 import { createDatabaseError, type DatabaseCheck, hasConnectListeners } from './database.guard.js';
 import type { RedisClient } from './redis.client.js';
 
-/** ioredis records each SELECT when it is called, so this check sends no command. */
+/**
+ * Checks that the user's ioredis client is still in the database that the backend's connections use (see
+ * `database.guard.ts`). ioredis records each SELECT when it is called, so this check sends no command.
+ */
 export class IoredisDatabaseCheck implements DatabaseCheck {
   readonly #client: Redis;
   #hasConnected = false;
@@ -21,6 +24,7 @@ export class IoredisDatabaseCheck implements DatabaseCheck {
     if (!this.#usesDatabaseOf(connection)) throw createDatabaseError(connection, 'db');
   }
 
+  /** Before its first connection, a client may still select another database in a `connect` or `ready` listener. */
   #isDatabaseKnown(): boolean {
     const { status } = this.#client;
     this.#hasConnected ||= status === 'ready';

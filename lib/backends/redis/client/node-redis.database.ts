@@ -8,8 +8,12 @@ import type { RedisClient } from './redis.client.js';
 const MARKER_TTL_MS = 60_000;
 
 /**
+ * Checks that the user's node-redis client is still in the database that the backend's connections use (see
+ * `database.guard.ts`).
+ *
  * node-redis keeps its current database private, and CLIENT INFO needs a further privilege. So the backend's connection
- * writes a marker, which the user's client must find. That happens before the first script, and after each SELECT.
+ * writes a temporary key (the marker), which the user's client must find. That happens before the first script, and
+ * after each SELECT.
  */
 export class NodeRedisDatabaseCheck implements DatabaseCheck {
   readonly #client: NodeRedis;

@@ -32,7 +32,10 @@ export function getNodeRedisAddress(options: object | undefined): RedisAddress {
   return toRedisAddress({ ...socket, db: database });
 }
 
-/** Records the databases in which a backend keeps its locks. An unknown address is `undefined`. */
+/**
+ * Records the databases in which a backend keeps its locks, so that the core can tell whether another client, such as
+ * that of a cache, uses one of them. An unknown address is `undefined`.
+ */
 export function registerRedisAddresses<Backend extends object>(
   backend: Backend,
   addresses: readonly (RedisAddress | undefined)[],

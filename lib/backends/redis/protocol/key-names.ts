@@ -4,7 +4,7 @@ import { LockKeyError } from '../../../core/contract/errors.js';
 export interface KeyNames {
   readonly key: string;
   readonly lock: string;
-  /** The lock, token floor, queue and waiters keys, in the order that the script expects. */
+  /** The lock, floor, queue and waiters keys, in the order that `lua/lock.script.ts` describes and expects. */
   readonly all: readonly [string, string, string, string];
   /** The text that determines the cluster slot. Operations with the same tag can be sent in one batch. */
   readonly tag: string;
@@ -14,7 +14,8 @@ export interface KeyNames {
 
 /**
  * Derives the companion keys of a lock. They are unique to the lock and hash to its cluster slot: if the lock's name
- * has a hash tag, they keep that tag; otherwise they use the whole name as their tag.
+ * has a hash tag, they keep that tag; otherwise they use the whole name as their tag. For example, the queue of
+ * `lock:a` is `nestjs-locked:queue{lock:a}`.
  */
 export function createKeyNames(key: string, lock: string, { keyPrefix = '', isCluster = false } = {}): KeyNames {
   const fullName = keyPrefix + lock;

@@ -1,9 +1,15 @@
 /*
- * The driver resends unanswered commands as soon as it has reconnected, before this process knows the server. On a restarted
- * server, a resent request would be granted. Even if nobody uses that grant, it forbids the holder to restore its lock.
+ * Keeps a server that has just restarted from granting a lock that its holder is about to restore (see
+ * `recovery/restart-recovery.ts`).
  *
- * A new server has no cached scripts, so it answers such a request with NOSCRIPT. To keep it that way, a process that allows
- * no grants never loads the lock script. Its other operations use a copy, which has another hash.
+ * The driver resends unanswered commands as soon as it has reconnected, before this process knows the server. On a
+ * restarted server, a resent request would be granted. Even if nobody uses that grant, it forbids the holder to restore
+ * its lock.
+ *
+ * A new server has no cached scripts, so it answers such a request with NOSCRIPT. To keep it that way, a process does
+ * not load the lock script until it has identified the server and any pause has ended. An acquire request that is
+ * "guarded" fails with `GRANT_WITHHELD` in that time. Other operations use a copy of the script, which has another
+ * hash.
  */
 
 import { createHash } from 'node:crypto';
@@ -24,7 +30,10 @@ export const GRANT_WITHHELD = new Error('The request was not sent to a server th
 
 /** Chooses between the lock script and its copy. */
 export class ScriptChooser {
-  /** Set from the first miss while no grants are allowed, so that later batches do not miss the original too. */
+  /**
+   * Set from the first miss (a NOSCRIPT reply) while no grants are allowed, so that later batches do not miss the
+   * original too.
+   */
   #prefersCopy = false;
 
   constructor(private readonly allowsGrant: () => boolean) {}

@@ -4,7 +4,7 @@ import { isLockError, LockBackendError } from '../../../core/contract/errors.js'
 
 const { isNativeError } = types;
 
-/** How soon a server that has failed for another reason than a pause may be back, and complete a majority. */
+/** How soon a server that has failed, and is not just pausing after a restart, may be back to complete a majority. */
 const RECOVERY_MS = 400;
 
 /** The failure of one server of a quorum. The message identifies the server. */
@@ -24,7 +24,10 @@ export class NodeFailure extends Error {
 
 /**
  * Creates the error for an operation that did not reach a majority. The error is transient if the servers without a
- * permanent failure can still form a majority. It counts as a pause if a majority can form when the pauses have ended.
+ * permanent failure can still form a majority.
+ *
+ * A restarted server gets no vote during a pause (see `restart-recovery.ts`). If a majority can form once those pauses
+ * have ended, the error is marked as a pause too, so that the caller waits instead of failing.
  *
  * @param operation a verb phrase for the message, such as "renew the lock"
  */

@@ -3,7 +3,11 @@ import type { AcquireArgs, AcquireReply, LockOperations } from '../protocol/lock
 import { GRANT_WITHHELD } from '../protocol/withheld-grants.js';
 import type { RestartRecovery } from './restart-recovery.js';
 
-/** Requests locks, except during the pause after a restart. While the server stays the same, it adds no step to a request. */
+/**
+ * Sends the acquire requests of a backend or a quorum node, and rejects them during the pause that follows a restart or
+ * a failover (see `restart-recovery.ts`). It checks before each request, and again when a grant arrives, because the
+ * server may have been replaced in between. While the server stays the same, it adds no step to a request.
+ */
 export class GuardedGrants {
   constructor(
     readonly operations: LockOperations,
@@ -47,13 +51,20 @@ export class GuardedGrants {
     else recovery.admitRequest(names.key).then(send).catch(onError);
   }
 
-  /** The second request is not guarded. A read-only replica never counts as known, and must get to refuse it. */
+  /**
+   * Repeats a request that was withheld from an unidentified server (see `withheld-grants.ts`), unless there is a
+   * pause. The second request is not guarded. A read-only replica never counts as identified, so a guarded request
+   * would be withheld again, instead of getting the replica's error.
+   */
   async #resend(names: KeyNames, args: AcquireArgs, waiterTtlMs: number): Promise<AcquireReply> {
     await this.#admit(names, args.owner);
     return await this.operations.acquire(names, args, waiterTtlMs);
   }
 
-  /** For a request that may have been granted, also by an earlier server. During a pause, it gives that grant up. */
+  /**
+   * Identifies the server after a request that it, or an earlier server, may have granted. If there is a pause, it
+   * releases any such grant and throws the error of the pause.
+   */
   async #admit(names: KeyNames, owner: string): Promise<void> {
     await this.recovery.identify(names.key);
     const pause = this.recovery.findPause(names.key);

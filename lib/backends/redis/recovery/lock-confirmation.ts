@@ -3,10 +3,13 @@ import { systemClock } from '../../../core/time/clock.js';
 import { SHORT_PAUSE_MS } from './restart-recovery.js';
 import type { ServerPeriod } from './server-period.js';
 
-/** The latest reply that has shown that a server has a lock. It decides for how long the lock can be restored. */
+/**
+ * Records the latest reply (a grant, a renewal or a restore) that has shown that a server has a lock. `RestorableLock`
+ * uses it to decide whether it is too late to write the lock again on a new server that lacks it.
+ */
 export class LockConfirmation {
   /**
-   * @param period the period of the server that has replied
+   * @param period identifies the server that has replied. Each replacement of the server starts a new period
    * @param sentAt when the request was sent
    * @param storedAt when a reply first showed that this server has the lock, in monotonic ms
    */
@@ -35,8 +38,11 @@ export class LockConfirmation {
   }
 
   /**
-   * How old the last contact may be when a restore is answered. A replica that lacks the lock may have taken over unseen,
-   * and the pause for it was short. Only a ping that has found no replica after the lock was stored rules that out.
+   * How old the last contact may be when a restore is answered. The limit is the length of the pause, in which the
+   * other processes use no new grant.
+   *
+   * A replica that lacks the lock may have taken over without this process seeing it. The others then made only the
+   * short pause, so that is the limit, unless a ping has found no replica after the lock was stored.
    */
   get restoreWithinMs(): number {
     const { lastPing, restoreWithinMs } = this.period;

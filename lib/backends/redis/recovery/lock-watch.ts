@@ -4,7 +4,10 @@ import type { LockConfirmation } from './lock-confirmation.js';
 import type { TrackedLock } from './restart-recovery.js';
 import { getAgeMs } from './server-period.js';
 
-/** Longer than the time between two renewals of the default lease, which therefore needs no check. */
+/**
+ * After this long without a confirmation, the server is asked whether it still has the lock. The default lease is
+ * renewed more often, so it causes no such check.
+ */
 const CHECK_AFTER_MS = 5_000;
 
 /** The part of a RestorableLock that its watch reads. */
@@ -20,8 +23,9 @@ export interface WatchedLock {
 }
 
 /**
- * Answers the periodic visits of the recovery for one lock. It never changes the lock. If the server may lack the lock, it
- * makes the holder renew, and that renewal restores the lock or ends the lease.
+ * Watches one held lock between its renewals. `RestartRecovery` calls it periodically, and at once after a restart or a
+ * failover. It never changes the lock. If the server may lack the lock, it reports the lease as suspect, which makes
+ * the holder renew. That renewal restores the lock or ends the lease.
  */
 export class LockWatch implements TrackedLock {
   previous: TrackedLock | undefined = undefined;
@@ -57,7 +61,7 @@ export class LockWatch implements TrackedLock {
     if (this.lock.isUnconfirmed && !this.lock.isRenewing) this.holder.suspected(cause);
   }
 
-  /** The renewal ends the lease, unless the server was replaced. */
+  /** Makes the holder renew a lock that the server lacks. That ends the lease, unless the server was replaced. */
   async #renewIfMissing(): Promise<void> {
     const isStored = await this.lock.isStored();
     if (!isStored && this.isActive) this.holder.suspected(new Error('Redis no longer has the lock.'));

@@ -1,20 +1,20 @@
 /*
- * A server that has restarted or taken over may lack locks that are still held. A process that finds such a server does two
- * things: it uses no new grant for the length of a pause, and its holders write their locks again.
+ * A server that has restarted or taken over may lack locks that are still held. A process that finds such a server does
+ * two things: it pauses (uses no new grant for a while), and its holders restore their locks (write them again).
  *
  * Invariant: a restore succeeds only if nobody else can have held the key since the holder's last contact with a server that
  * had its lock. Otherwise the lease is lost, and the holder is told. The evidence is:
  *
- * - For the current server, the key's token floor, which every grant raises (see `lua/restore.script.ts`). A promoted
- *   replica may have granted the key while the old master still served the holder. Its floors do not show which of the two
- *   wrote them, so any grant during its uptime prevents the restore.
- * - For a server that came and went unseen, the time. That server started after the last contact, and each process paused when
- *   it found it. So the restore must be answered before the last contact is as old as the pause. That is also why the pause
- *   does not depend on the lease of a request. The short pause counts, unless a ping after the grant has found no replica. A
- *   replica that attaches later copies the lock.
+ * - For the current server, the key's floor (its last fencing token), which every grant raises (see
+ *   `lua/restore.script.ts`). A promoted replica may have granted the key while the old master still served the holder.
+ *   A floor does not show which of the two servers wrote it, so any grant during the replica's uptime prevents the
+ *   restore.
+ * - For a server that came and went unnoticed, the elapsed time. That server started after the last contact, and each
+ *   process paused when it found it. So the restore must be answered before the last contact is as old as the pause.
+ *   That is also why the pause does not depend on the lease of a request. The limit is the short pause, unless a ping
+ *   after the grant has found no replica. A replica that attaches later copies the lock.
  *
- * Only a lease that is still valid is restored, and only after its server was replaced. A lock that was released or revoked, or
- * that has disappeared from the same server, stays gone.
+ * Only a valid lease is restored, and only after its server was replaced.
  *
  * A process that has known no earlier server does not pause. The floor reveals its grants, unless another restart loses it
  * before the holder has reconnected. Other lock libraries leave no floor.
@@ -36,15 +36,27 @@ import type { ServerInfo } from '../protocol/server-info.js';
 import { readClocks, ServerPeriod } from './server-period.js';
 import { type Replacement, ServerWatcher } from './server-watcher.js';
 
-/** The default lease. Shorter leases end within it, and the holders of longer ones have this long to restore them. */
+/**
+ * The pause for a new server that may have lost all locks. It equals the default lease. Shorter leases end within it,
+ * and the holders of longer ones have this long to restore them.
+ */
 const LONG_PAUSE_MS = 10_000;
-/** For a server that has nearly all locks. Holders try to reconnect every 400 ms. */
+/**
+ * The pause for a new server that has nearly all locks (see `ServerInfo.inheritsWrites`). Holders try to reconnect
+ * every 400 ms.
+ */
 export const SHORT_PAUSE_MS = 1_000;
 
-/** How often the held locks are visited. A holder's own retries can be further apart than the pause. */
+/**
+ * How often each held lock is visited, to see whether it needs a renewal, a check or a ping. A holder's own retries can
+ * be further apart than the pause.
+ */
 const VISIT_INTERVAL_MS = 250;
 const LOCKS_PER_TURN = 250;
-/** Keeps the last contact younger than the short pause. A lock that is released sooner causes no ping. */
+/**
+ * The masters are pinged when a lock's last contact is this old, which keeps that contact younger than the short pause.
+ * A lock that is released sooner causes no ping.
+ */
 const PING_AFTER_MS = 200;
 
 /** Why the leases are suspect. All locks share one error, because creating thousands would stall the process. */
@@ -56,7 +68,7 @@ export interface TrackedLock extends FifoEntry<TrackedLock> {
   readonly isActive: boolean;
   /** Whether the last contact is older than `ms`. */
   needsPing(ms: number): boolean;
-  /** Looks for a lock that is rarely renewed, because a ping does not show that it was deleted. */
+  /** Asks the server whether it still has a lock that is rarely renewed. A ping does not show that it was deleted. */
   checkIfDue(): void;
   /** Makes the holder renew the lock, unless the current server has confirmed it. */
   renewIfUnconfirmed(cause: Error): void;
@@ -73,7 +85,10 @@ export interface RecoveryOptions {
   readonly onWarning: OnWarning;
 }
 
-/** Pauses the grants and drives the restores of one server, Sentinel or cluster. */
+/**
+ * Pauses the grants and drives the restores of one server, Sentinel or cluster. A lock that was released or revoked, or
+ * that has disappeared from the same server, is never restored.
+ */
 export class RestartRecovery {
   readonly servers: ServerWatcher;
   readonly #options: RecoveryOptions;
@@ -98,18 +113,28 @@ export class RestartRecovery {
     return this.#period;
   }
 
-  /** If `false`, await {@link admitRequest} first. A grant that is not used would still prevent a restore. */
+  /**
+   * Whether an acquire request may be sent at once. If not, await {@link admitRequest} first. Discarding the grant
+   * later would not be enough, because it raises the floor, and so prevents the holder's restore.
+   */
   get allowsRequest(): boolean {
     return this.#pausedUntil === undefined && !this.servers.mayReachSuccessor;
   }
 
-  /** If `false`, await {@link identify} and ask {@link findPause}. The driver resends requests to a new server. */
+  /**
+   * Whether a grant that arrives now may be used. If not, await {@link identify} and ask {@link findPause}. The driver
+   * resends requests after a reconnect, so a grant can come from a server that this process does not know yet.
+   */
   get allowsGrant(): boolean {
     const isPaused = this.#pausedUntil !== undefined && systemClock.mono() < this.#pausedUntil;
     return !isPaused && this.servers.isIdentified;
   }
 
-  /** @throws LockBackendError during the pause, or if Redis is unavailable */
+  /**
+   * Resolves when an acquire request may be sent.
+   *
+   * @throws LockBackendError during the pause, or if Redis is unavailable
+   */
   async admitRequest(key: string): Promise<void> {
     if (this.servers.mayReachSuccessor) await this.#limit(key, this.#connectAndIdentify());
 
@@ -126,7 +151,7 @@ export class RestartRecovery {
     if (!this.servers.isIdentified) await this.#limit(key, this.servers.identify());
   }
 
-  /** Returns the error for a request during the pause. */
+  /** Returns the error for a request during the pause, or `undefined` if there is no pause. */
   findPause(key: string): LockBackendError | undefined {
     const remainingMs = Math.ceil((this.#pausedUntil ?? -Infinity) - systemClock.mono());
 
@@ -250,6 +275,7 @@ export class RestartRecovery {
   }
 }
 
+/** A planned Sentinel failover needs no pause, because `FailoverGate` has held the scripts back during the switch. */
 function getPauseLengthMs({ next, isPlanned }: Replacement): number {
   if (!next.inheritsWrites) return LONG_PAUSE_MS;
   return isPlanned ? 0 : SHORT_PAUSE_MS;

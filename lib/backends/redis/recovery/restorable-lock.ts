@@ -70,7 +70,7 @@ export class RestorableLock implements WatchedLock {
     return this.#confirmation;
   }
 
-  /** Starts the periodic visits of the recovery. */
+  /** Has the recovery watch the lock between its renewals. See `LockWatch`. */
   watch(holder: HoldWatcher): void {
     this.#watch = new LockWatch(this, holder);
     this.recovery.track(this.#watch);
@@ -149,7 +149,8 @@ export class RestorableLock implements WatchedLock {
     const isInTime = (): boolean => getAgeMs(lastContact) < confirmation.restoreWithinMs;
 
     if (this.isActive && isInTime()) {
-      // The server refuses the restore if it has granted the key within this time.
+      // The server refuses the restore if it has granted the key within this time. The time reaches back to the last
+      // contact, or to when a new server may have begun to grant locks if that was earlier.
       const unusedForMs = Math.max(getAgeMs(lastContact), startedAt.mono - confirmation.period.successorsGrantSince);
       const result = await this.operations.restore(this.names, this.value.text, leaseMs, unusedForMs);
 
@@ -160,7 +161,8 @@ export class RestorableLock implements WatchedLock {
       }
     }
 
-    // A late or unanswered restore may have written the lock. If this release fails too, the lock expires.
+    // The lease is lost. A late or unanswered restore may still have written the lock, so it is released. If this
+    // release fails too, the lock expires.
     const request = { used: this.value.count };
     if (!this.#isEnded) this.operations.release(this.names, this.value.text, request).catch(() => undefined);
     return false;

@@ -29,7 +29,8 @@ interface Connection {
 }
 
 /**
- * Notices when a master is replaced. It sends INFO whenever a connection opens, and compares the `run_id`.
+ * Notices when a master is replaced. Whenever a connection opens, it identifies the server: it sends INFO and reads the
+ * `run_id`, which changes with each start of Redis. `RestartRecovery` acts on what it finds.
  *
  * Outside a cluster, every new `run_id` is a replacement. In a cluster, it is one only if a known master has gone, because a
  * new shard has a new `run_id` too. The driver connects to a node only when a command needs it, so this class does that itself.
@@ -48,7 +49,7 @@ export class ServerWatcher {
     private readonly routingKey: () => string,
   ) {}
 
-  /** Whether a request that is sent now might reach an unknown successor of a known master. */
+  /** Whether a request that is sent now might reach a server that has replaced a known master unnoticed. */
   get mayReachSuccessor(): boolean {
     if (this.#masters.size === 0) return false;
     for (const { server } of this.#connections.values()) if (!server) return true;
@@ -116,7 +117,10 @@ export class ServerWatcher {
     client.on('close', () => (connection.server = undefined));
   }
 
-  /** Without a ready check, the server may still be loading its data. A request that needs the answer gets the error. */
+  /**
+   * Retries after a failure, because without the driver's ready check, the server may still be loading its data. A
+   * request that needs the server's identity in the meantime gets the error from {@link identify}.
+   */
   #identifyInBackground(connection: Connection): void {
     const { client, server } = connection;
     if (server || client.status !== 'ready' || !this.#connections.has(client)) return;
@@ -138,7 +142,7 @@ export class ServerWatcher {
   }
 
   #connectToMasters(cluster: Cluster): void {
-    // Before that, a node that is still connecting would fail the driver's ready check.
+    // Until the cluster client is ready, a node that is still connecting would fail the driver's ready check.
     if (cluster.status !== 'ready' || this.#isClosed) return;
 
     const nodes = cluster.nodes('master');
@@ -150,6 +154,7 @@ export class ServerWatcher {
     if (isComplete) for (const { runId } of this.#findMissingMasters()) this.#masters.delete(runId);
   }
 
+  /** Makes the cluster client read its slots again and again, until every known master is reached or replaced. */
   #searchMissingMasters(): void {
     if (this.#searchTimer || this.#isClosed) return;
 

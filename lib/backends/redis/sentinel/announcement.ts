@@ -10,8 +10,8 @@ export type Announcement =
 export const ELECTION_CHANNEL = '+elected-leader';
 export const SWITCH_CHANNEL = '+switch-master';
 /**
- * The leader names the new master from this event on. It publishes `+switch-master` only after it has reconfigured the
- * other replicas, which can take seconds.
+ * The leader, which is the Sentinel that carries out the failover, names the new master from this event on. It
+ * publishes `+switch-master` only after it has reconfigured the other replicas, which can take seconds.
  */
 const PROMOTION_CHANNEL = '+promoted-slave';
 /** `-failover-abort-not-elected` is left out, because the Sentinel that won the election goes on. */

@@ -3,8 +3,8 @@ import { addInterceptor } from '../../../core/util/intercept.js';
 import type { ServerAddress } from './server.address.js';
 
 /**
- * Makes a client connect to a known master without asking a Sentinel. Waiting for a hung Sentinel, on top of the pause,
- * would fail the calls that were held back.
+ * Makes a client connect to a known master without asking a Sentinel. Waiting for a hung Sentinel, after a failover has
+ * already held the calls back, would make them time out.
  *
  * ioredis has no public way to do this, so safety never depends on it: a connector without this method, such as a
  * custom one, asks the Sentinels in turn, and `FailoverGate` checks the result either way.
