@@ -72,7 +72,7 @@ interface Entry {
   lastToken: number;
 }
 
-/** A pending call of `freed()`. */
+/** A pending call of `freed()`, with which the core waits until a busy key may be free. */
 interface KeyWaiter {
   readonly wake: () => void;
   readonly isExclusive: boolean;

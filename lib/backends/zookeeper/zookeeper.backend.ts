@@ -19,8 +19,8 @@ import { ZookeeperMarks } from './zookeeper.marks.js';
  *   responds.
  * - When the backend gives up a session, it reconnects once to close it, which frees the locks sooner. A process that
  *   was blocked also releases its lost locks if its session has survived.
- * - If a holder's znode is deleted right after the grant, only the next heartbeat detects that. A waiter whose znode is
- *   deleted moves to the end of the queue.
+ * - If a holder's znode is deleted right after the grant, only the session's next heartbeat (a periodic write) detects
+ *   that. A waiter whose znode is deleted moves to the end of the queue.
  */
 export class ZookeeperBackend implements LockBackend {
   readonly name = 'zookeeper';

@@ -8,7 +8,7 @@ import type { SessionManager } from './session/session-manager.js';
 import { toLockError } from './client/zookeeper.errors.js';
 
 /**
- * The parent of the mark znodes, a sibling of the lock parents. No key can collide with this name, because `%` is
+ * The parent of the mark znodes, next to the znodes of the locks. No key can collide with this name, because `%` is
  * encoded in keys.
  */
 const MARKS_NODE = '%marks';
@@ -27,8 +27,8 @@ interface FoundMark extends ReadMark {
 }
 
 /**
- * Stores each mark in a persistent znode, and uses the znode's version for compare-and-set. The znode is outside the
- * lock's queue, where it would count as a waiter.
+ * Stores each mark (a short record, such as that of a job's runs) in a persistent znode, and uses the znode's version
+ * for compare-and-set. The znode is outside the lock's queue, where it would count as a waiter.
  *
  * A mark znode is never deleted. A recreated znode would restart at version 0, so a client that had read the old znode
  * could overwrite a mark that it has never seen.

@@ -103,7 +103,8 @@ export class Acquisition {
         connection = await this.#wait.unlessCancelled<Connection>((resolve, reject) => {
           this.#session.getConnection(Infinity).then(resolve, reject);
         });
-        // A busy result would count as a reply of the server, and hide the outage from other calls.
+        // The wait was cancelled. A busy result would count as a reply of the server, and hide the outage from other
+        // calls.
         if (!connection) throw error;
       }
     }
@@ -165,12 +166,13 @@ export class Acquisition {
   }
 
   /**
-   * Resets an exhausted sequence counter: waits until the queue is empty, then deletes the parent znode so that it is
-   * created again.
+   * Resets the parent's counter of sequence numbers before it overflows: waits until the queue is empty, then deletes
+   * the parent znode so that it is created again.
    */
   async #resetSequence(connection: Connection, node: CreatedNode): Promise<Busy | undefined> {
     const isExhausted = (name: string): boolean => this.parent.isSequenceExhausted(name);
-    // Keep this znode until the valid ones are gone. Shared holders that see it stop admitting new callers.
+    // Keep this znode until those below the limit are gone. Shared holders that see it let no further callers join
+    // them, so the queue can drain.
     const isDrained = await this.#waitUntilNone(connection, (name) => !isExhausted(name));
     this.#node = undefined;
     await deleteGuaranteed(this.#session, node.path);

@@ -86,7 +86,10 @@ export class LockParent {
     return children;
   }
 
-  /** Whether the shared hold on the znode `path` may admit more callers, which requires that no request is waiting. */
+  /**
+   * Whether more callers of this process may join the shared hold on the znode `path`, which requires that no request
+   * is waiting.
+   */
   async admits(connection: Connection, path: string): Promise<boolean> {
     const children = await this.#getCurrentChildren(connection);
     const isInQueue = children.includes(path.slice(this.path.length + 1));
@@ -131,7 +134,7 @@ export class LockParent {
     return removed;
   }
 
-  /** Deletes a znode from the queue after `delayMs`, unless the session ends first. */
+  /** Deletes a znode from the queue after `delayMs`, unless the session ends first. This implements `minHold`. */
   dequeueLater(session: Session, path: string, delayMs: number): void {
     const dequeueAfterDelay = async (): Promise<void> => {
       await sleep(delayMs, { signal: session.endSignal });

@@ -15,7 +15,8 @@ export interface QueuePosition {
  *
  * Each znode has a limit: 1 if it is exclusive, its number of permits, or infinity if it is shared without permits. A
  * znode holds the lock when it has fewer predecessors than the smallest limit among them and itself. A znode is
- * therefore never granted before an earlier one.
+ * therefore never granted before an earlier one. For example, with two permits and the queue A, B, C, the znodes A and
+ * B hold the lock, and C watches both.
  *
  * The blockers are the nearest predecessors that are enough to keep the znode waiting. Watching fewer could miss the
  * grant, and watching more would cause needless wake-ups. Releasing one of `n` permits wakes at most `n` waiters,

@@ -4,8 +4,8 @@ import type { LockParent } from './parent.js';
 import type { Session, SessionListener } from '../session/session.js';
 
 /**
- * The low bits of a fencing token number the turns of one grant. That leaves 51 bits of a signed 64-bit integer for the
- * czxid.
+ * A fencing token is the czxid of the lock's znode (the ID of the transaction that created it), followed by this many
+ * bits that number the turns of the grant. That leaves 51 bits of a signed 64-bit integer for the czxid.
  */
 const TURN_BITS = 12n;
 export const MAX_TURNS = 2 ** Number(TURN_BITS);
@@ -45,6 +45,7 @@ export class ZookeeperHold implements Hold, SessionListener {
     this.permits = permits;
     this.grantedMs = session.validityMs;
 
+    // Other callers in this process can only join a shared lock that has no permit limit.
     if (parent.names.parsePermits(path) === Infinity) {
       this.admits = async () => parent.admits(await session.getConnection(), path);
     }
@@ -76,8 +77,8 @@ export class ZookeeperHold implements Hold, SessionListener {
   }
 
   /**
-   * Watches the hold's own znode, to notice if another client deletes it. The watch is set on a heartbeat, so that most
-   * short holds need none.
+   * Watches the hold's own znode, to notice if another client deletes it. The watch is set at the session's next
+   * heartbeat, so that most short holds need none.
    */
   onHeartbeat(connection: Connection): void {
     if (this.#watchedConnection === connection) return;

@@ -11,7 +11,8 @@ const TIMEOUT_MESSAGE = 'The server did not reply to a heartbeat in time.';
 const CREATE_TIMEOUT_FACTOR = 3;
 
 /**
- * Proves that a session is alive by writing to the session's own ephemeral znode. Only the leader can confirm a write.
+ * Proves that a session is alive by writing to the session's own ephemeral znode. Only the ensemble's leader can
+ * confirm a write. This heartbeat is unrelated to the records in which a process reports its locks.
  */
 export class Heartbeat {
   readonly #parentPath: string;

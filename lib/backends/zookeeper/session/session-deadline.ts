@@ -18,8 +18,8 @@ const MIN_SAMPLE_GAP = 1 / 32;
  * that every request sent at least a quarter of the timeout earlier has been reported. (See Leader.lead, LearnerHandler
  * and SessionTrackerImpl in ZooKeeper 3.8.)
  *
- * After a pause, the first write is therefore trusted for less time, because the leader may not yet know that the
- * session is active again.
+ * After a time without writes, the first write is therefore trusted for less time, because the leader may not yet know
+ * that the session is active again.
  */
 export class SessionDeadline {
   /** In monotonic ms. */
