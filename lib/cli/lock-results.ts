@@ -1,4 +1,7 @@
-/* Interprets the results of `list()` and `inspect()` for the commands that share them. */
+/*
+ * Interprets the results of `list()` and `inspect()` for the commands that share them. A gap in a result is a reason
+ * why the result is incomplete.
+ */
 
 import { isLockError } from '../core/contract/errors.js';
 import { hasUpperCaseId, lowerCaseIds } from '../core/keys/id-case.js';
@@ -10,8 +13,9 @@ import { EXIT } from './exit-codes.js';
 import type { Output } from './output/output.js';
 
 /**
- * Returns the spelling of a key that is in use. An application locks an upper-case ID in lower case, unless the key belongs
- * to a job or a leader, or the application allows `key-spelling`.
+ * Returns the key with its IDs in lower case if that key is held, and otherwise the key as it was given. An application
+ * locks an upper-case ID in lower case, unless the key belongs to a job or a leader, or the application allows
+ * `key-spelling`.
  */
 export async function findKeyInUse(locker: Locker, key: string): Promise<string> {
   if (!hasUpperCaseId(key)) return key;

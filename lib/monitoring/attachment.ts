@@ -15,6 +15,7 @@ export interface LockInstrumentation {
  */
 export function toLockerList(lockers: Locker | readonly Locker[]): Locker[] {
   const list = [...new Set([lockers].flat())];
+  // `getProbe()` throws for anything but a Locker.
   for (const locker of list) getProbe(locker);
   return list;
 }

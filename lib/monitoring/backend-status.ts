@@ -9,7 +9,7 @@ import { withTimeout } from '../core/time/watchdog.js';
 const REFRESH_INTERVAL_MS = 10_000;
 /** How long callers wait for a refresh. After that they use the previous values, and the refresh continues. */
 const MAX_WAIT_MS = 500;
-/** A process with more jobs reads them in turns. */
+/** If a process has more jobs, each refresh reads those whose last reading is oldest. */
 const MAX_READS_PER_REFRESH = 100;
 const READ_CONCURRENCY = 4;
 

@@ -36,6 +36,7 @@ class ApplicationInstrumentation implements OnModuleInit, OnApplicationShutdown 
   }
 }
 
+/** Builds the result of `forRoot()` for the Prometheus and OpenTelemetry modules. */
 export function createInstrumentationModule(module: Type, instrument: Instrument): DynamicModule {
   const useFactory = (application: ApplicationLocks, discovery: DiscoveryService, modules: ModulesContainer) => {
     // Starts first and shuts down last, so that it sees the locks in the lifecycle hooks of other modules.

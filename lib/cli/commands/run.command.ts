@@ -28,7 +28,10 @@ import { getProbe } from '../../core/locker-probe.js';
 
 /** A shorter lease leaves less than 100 ms to kill the command before the key can be granted again. */
 const MIN_LEASE_MS = 1_000;
-/** The ID may be part of the application's namespace or of a job's key, which keep their spelling. */
+/**
+ * Why a key with an upper-case ID is refused. An application usually locks an ID in lower case, but the ID may be part
+ * of the application's namespace or of a job's key, which keep their spelling.
+ */
 const UNKNOWN_SPELLING = 'this command cannot know which spelling the application locks';
 const SEPARATOR_ADVICE = 'Put -- between the key and the command: nestjs-locked run <key> -- <command>';
 

@@ -1,4 +1,7 @@
-/* The checks that work on every backend, because they only use the Locker. The engine adds checks of its settings. */
+/*
+ * The checks of `doctor` that work on every backend, because they only use the Locker. The `Engine` for the kind of
+ * server adds checks of that server's settings.
+ */
 
 import { setImmediate } from 'node:timers/promises';
 import { LockBackendError } from '../../core/contract/errors.js';
@@ -13,7 +16,10 @@ import { redirectWarnings } from '../warnings.js';
 import { createFinding, type Finding } from './finding.js';
 
 const PROBE_KEY = 'nestjs-locked-doctor';
-/** Has the prefix of the heartbeats, so that a user who may not write them fails this check too. */
+/**
+ * The key of a test mark (a short compare-and-set record). It has the prefix of the heartbeats, so that a user who may
+ * not write them fails this check too.
+ */
 const PROBE_MARK = 'nestjs-locked#doctor';
 const PROBE_MARK_TTL_MS = 10_000;
 const LATENCY_SAMPLES = 9;
@@ -72,6 +78,7 @@ function explainFailure(error: unknown): Finding[] {
   return [createFinding('connection', 'failed', describeError(error).message, fix)];
 }
 
+/** Runs a check, and turns a backend error into a finding with the given `status`. */
 async function attempt(name: string, status: Finding['status'], check: () => Promise<Finding>): Promise<Finding> {
   try {
     return await check();
@@ -85,7 +92,10 @@ async function attempt(name: string, status: Finding['status'], check: () => Pro
   }
 }
 
-/** Any other outage has a known cause, such as a full server, and its message says what to do. */
+/**
+ * Whether the server gave no reply. Any other outage has a known cause, such as a full server, and its message says
+ * what to do.
+ */
 function isUnanswered({ transient, outcome }: LockBackendError): boolean {
   return transient && outcome === 'unknown';
 }

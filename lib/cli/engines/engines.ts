@@ -1,3 +1,5 @@
+/* Finds the `Engine` for a URL: what the command line knows about that kind of server. The small ones are here. */
+
 import { createFinding } from '../doctor/finding.js';
 import { CliError } from '../errors.js';
 import type { Engine } from './engine.js';

@@ -5,6 +5,7 @@ import { MAX_REASON_LENGTH } from '../../core/operations/operations.options.js';
 import type { Arguments } from '../arguments.js';
 import { CliError } from '../errors.js';
 
+/** The flags of `revoke` that select a holder, and the reason that the holder is told. */
 export interface RevokeRequest {
   readonly token: bigint | undefined;
   readonly id: string | undefined;
@@ -22,7 +23,7 @@ export function parseRevokeRequest(args: Arguments): RevokeRequest {
     throw new CliError('--token must consist of decimal digits. Copy it from `inspect`.');
   }
 
-  // `Locker.revoke()` checks this too, but the error must come before the question.
+  // `Locker.revoke()` checks this too, but the error must come before the operator is asked to confirm.
   if (reason.trim() === '' || reason.length > MAX_REASON_LENGTH) {
     throw new CliError(`--reason must have 1 to ${MAX_REASON_LENGTH} characters.`);
   }

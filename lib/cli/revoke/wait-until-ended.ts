@@ -26,7 +26,7 @@ export async function waitUntilEnded(
   for (;;) {
     const lock = await locker.inspect(key);
     const gap = findBackendGap(lock.gaps);
-    // The grant may have ended between the two reads, so `lock` could still include it.
+    // The grant may have ended between `inspect()` and the read in `isBlocking()`, so `lock` could still include it.
     if (!gap && !(await isBlocking(locker, lock, holder))) return await locker.inspect(key);
 
     if (performance.now() >= deadline) {

@@ -68,7 +68,7 @@ export class ProcessGroup {
   async #hasMembers(): Promise<boolean> {
     if (this.#id === undefined) return false;
     if (send(this.#id, 0) !== 'ESRCH' && !(await hasOnlyZombies(this.#id))) return true;
-    // A process may start another one and exit during the first scan.
+    // The scan runs twice, because a process may start another one and exit during the first scan.
     const groups = new Set([...findOtherGroups(this.#id), ...findOtherGroups(this.#id)]);
     // A group may have been created while SIGKILL was being sent.
     if (this.#isKilled) for (const group of groups) send(group, 'SIGKILL');

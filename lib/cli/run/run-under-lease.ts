@@ -40,7 +40,8 @@ export async function runUnderLease(command: CommandToRun, lease: Lease, signals
 
 /** @returns a function that stops watching the lease */
 function stopGroupOnLoss(group: ProcessGroup, lease: Lease, leaseMs: number): () => void {
-  // `remainingMs` is 0 once the lease is revoked, so it is sampled. A renewal only extends it, so an old sample is safe.
+  // `remainingMs` is 0 once the lease is revoked, so the deadline is sampled beforehand. A renewal only extends the
+  // deadline, so an old sample is safe.
   let safeUntil = performance.now() + lease.remainingMs;
   const sampler = setInterval(() => {
     safeUntil = Math.max(safeUntil, performance.now() + lease.remainingMs);

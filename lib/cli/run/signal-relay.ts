@@ -10,15 +10,17 @@ const INTERRUPTS = [
 ];
 
 /**
- * Handles signals for the rest of the life of the process, so that none of them ends it while it holds the lock. Before
- * the command starts, a signal cancels the wait for the key. Afterwards, it is passed on.
+ * Handles the signals of `nestjs-locked run` for the rest of the life of the process, so that none of them ends it
+ * while it holds the lock. Before the command starts, a signal cancels the wait for the key. Afterwards, it is passed
+ * on.
  */
 export class SignalRelay {
   readonly #controller = new AbortController();
   #forward: ((signal: NodeJS.Signals) => void) | undefined;
 
   constructor() {
-    // Node resets ignored signals at startup, so `nohup` can only be recognised by its redirections.
+    // Node resets ignored signals at startup, so `nohup` can only be recognised by its redirections. Under `nohup`, the
+    // SIGHUP of a closed terminal is ignored.
     const outlivesTerminal = hasTerminal() && !isatty(1) && !isatty(2);
 
     for (const signal of INTERRUPTS) {

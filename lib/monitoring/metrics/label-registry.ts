@@ -3,7 +3,10 @@ import type { LockLabels } from '../labels.js';
 
 const OVERFLOW_LABEL = '(other)';
 
-/** Limits the number of label sets. Equal label sets resolve to the same object, which can serve as a Map key. */
+/**
+ * Limits the number of label sets, because each one adds time series to the metrics system. Equal label sets resolve to
+ * the same object, which can serve as a Map key.
+ */
 export class LabelRegistry {
   readonly #labels = new Map<string, LockLabels>();
   #addedCount = 0;

@@ -2,8 +2,8 @@
  * Computes the metrics, independently of the library that exports them. Counters and histograms are updated by each
  * call. Gauges are read from the local queues when they are scraped, so they cannot drift.
  *
- * A candidate waits and a leader holds for as long as its process runs. Leaders are therefore left out of the durations
- * and of the held, waiting and oldest-hold gauges, where they would hide every real problem.
+ * In a leader election, a candidate waits and a leader holds for as long as its process runs. Leaders are therefore
+ * left out of the durations and of the held, waiting and oldest-hold gauges, where they would hide every real problem.
  */
 
 import type { Settings } from '../../core/contract/options.js';
@@ -20,6 +20,7 @@ import type { CounterName, GaugeName, HistogramName } from './definitions.js';
 import { LabelRegistry } from './label-registry.js';
 import type { MetricsSettings } from './metrics.options.js';
 
+/** The label values that the alerts in the manual use. Their counters start at zero: see `#initialise`. */
 const ALERTED_LOSSES: readonly LostReason[] = ['expired', 'taken', 'session'];
 const ALERTED_OUTCOMES: readonly RunOutcome[] = ['failed', 'givenUp'];
 

@@ -46,6 +46,7 @@ export function instrumentLocks(
   return instrument(toLockerList(lockers), options, []);
 }
 
+/** Implements `instrumentLocks()` and the module. `declared` has the labels of the application's lock decorators. */
 export function instrument(
   lockers: readonly Locker[],
   options: LockOpenTelemetryOptions,

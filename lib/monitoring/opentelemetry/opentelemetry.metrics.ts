@@ -8,6 +8,11 @@ import type { MetricsSettings } from '../metrics/metrics.options.js';
 
 const PREFIX = 'nestjs_locked.';
 
+/**
+ * Exports the values of `LockMetrics` through an OpenTelemetry meter.
+ *
+ * @param declared the labels of the application's lock decorators
+ */
 export function recordMetrics(
   lockers: readonly Locker[],
   meter: Meter,
@@ -29,7 +34,8 @@ export function recordMetrics(
   const metrics = new LockMetrics(lockers, sink, settings, declared);
   const stoppers = createInstruments(GAUGES, (name, definition) => {
     const gauge = meter.createObservableGauge(PREFIX + name, toMetricOptions(definition));
-    // With a final 0, every shutdown would look like an outage, and like a job that last succeeded in 1970.
+    // These two gauges get no final 0 (see `observeGauge`). With it, every shutdown would look like an outage, and like
+    // a job that last succeeded in 1970.
     const resets = name !== 'backend.up' && name !== 'job.last_success_timestamp';
     return observeGauge(gauge, attributes, () => metrics.readGauge(name), resets);
   });

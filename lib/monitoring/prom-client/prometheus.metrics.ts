@@ -36,6 +36,9 @@ export function registerLockMetrics(
   return registerMetrics(toLockerList(lockers), options, []);
 }
 
+/**
+ * Implements `registerLockMetrics()` and the module. `declared` has the labels of the application's lock decorators.
+ */
 export function registerMetrics(
   lockers: readonly Locker[],
   options: LockPrometheusOptions<PrometheusRegistry>,
@@ -57,7 +60,8 @@ export function registerMetrics(
     const name = `${prefix}${id.replace('.', '_')}${unit ? '_seconds' : ''}${suffix}`;
     const existing = registry.getSingleMetric(name);
 
-    // A hot reload starts the new application while the old one is still shutting down.
+    // A hot reload starts the new application while the old one is still shutting down, so the metrics of an
+    // application that has begun its shutdown may be replaced.
     if (existing && !owners.get(existing)?.every((locker) => getProbe(locker).recipes.hasSteppedDown)) {
       throw new LockOptionsError(
         'registry',

@@ -12,7 +12,10 @@ export interface PrometheusRegistry {
   removeSingleMetric(name: string): void;
 }
 
-/** The successor has its own global registry, and the application may serve only that one. */
+/**
+ * `@prometheus-io/client`, the successor of `prom-client`, has its own global registry, and the application may serve
+ * only that one.
+ */
 export function warnIfSuccessorIsLoaded(): void {
   // A bundler may replace the call with `undefined`.
   const files = Object.keys((createRequire(process.execPath) as NodeJS.Require | undefined)?.cache ?? {});
