@@ -3,7 +3,8 @@ import { formatId } from '../../core/keys/part.validator.js';
 import { checkItem } from './batch.items.js';
 
 /**
- * Returns a text that is equal for calls with the same key and equal arguments before the list.
+ * Checks the arguments of a method with `batch`, and returns the text by which its calls are grouped. The text is equal
+ * for calls with the same key and equal arguments, apart from the last one, which is the list of items.
  *
  * @throws LockUsageError if the call cannot be compared with others
  */

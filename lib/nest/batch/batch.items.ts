@@ -1,5 +1,6 @@
 /*
- * A failed run repeats with the same items, so they must not keep anything of the transaction that was rolled back.
+ * Checks the items that are passed to a method with `batch`. After a rollback, the method runs again with the same
+ * items, so they must not keep anything of the failed transaction, such as a generated ID.
  *
  * The checks follow an item's enumerable properties, arrays, Maps and Sets. They do not see the bytes of a Buffer, or
  * what a `#private` field, a non-enumerable property, a symbol key of an array or a closure holds.
@@ -29,7 +30,7 @@ export function checkItem(name: string, item: unknown): void {
   }
 }
 
-/** Returns a value that differs once an object in the items has changed. */
+/** Returns a snapshot of the items' contents. `BatchRun` compares two snapshots to see whether an item has changed. */
 export function readProperties(items: readonly unknown[]): unknown[] {
   return listObjects(items).map(listContents);
 }

@@ -2,7 +2,10 @@
  * The waiting calls of a method with `batch`. Each has a place in the local queue of its key, like any other call. It is
  * also in a group with the calls that may share its run, so that a holder finds those without searching the queue.
  *
- * The holder suspends the calls that it takes along. It later serves each of them, or resumes it so that it waits again.
+ * A "run" is one execution of the method for the items of several calls. The call that gets the lock, the holder,
+ * "takes along" other calls of its group, which suspends their wait. It later "serves" each of them with its results or
+ * the run's error, or "resumes" it so that it waits again. Calls may share a run if they have the same "signature",
+ * which is built from their key and their other arguments (see `batched.method.ts`).
  *
  * A suspended call neither times out nor gets the lock. Its result follows COMMIT, the release and the callbacks of
  * `afterCommit()`.

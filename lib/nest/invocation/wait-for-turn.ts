@@ -1,5 +1,6 @@
 /*
- * The parts of a transaction run one at a time, so a joined method waits for its turn.
+ * The "parts" of a transaction, such as its joined methods, run one at a time (see `parts.ts`). So a method that joins
+ * a transaction first waits for its turn.
  *
  * If no earlier part has one of its keys, it waits without a limit. Otherwise it is in effect waiting for a lock, so its
  * `wait` and its signal apply. Only the time for which earlier parts run on such a key counts towards `wait`.

@@ -1,3 +1,6 @@
+// The queues of the backlog (see `backlog.ts`). While a queue "takes turns", only its first event requests the lock.
+// `event-wait.ts` explains when a queue does that.
+
 import type { Settings } from '../../core/contract/options.js';
 import { systemClock } from '../../core/time/clock.js';
 import { Fifo, type FifoEntry } from '../../core/util/fifo.js';
@@ -53,10 +56,10 @@ export class Entry implements FifoEntry<Entry> {
 export class EventQueue extends Fifo<Entry> {
   #takesTurns: boolean;
   #failure: unknown;
-  /** When the wait of an event last ended with the lock busy. The Locker forgets this once that event has left. */
+  /** When an event last timed out on a busy lock. The Locker forgets that the key was busy once that event has left. */
   #busyAt = -Infinity;
 
-  /** @param takesTurns whether only the first event may request the lock from the start, and not only after a failure */
+  /** @param takesTurns whether the queue takes turns from the start. Otherwise it begins to after a failed attempt */
   constructor(takesTurns: boolean) {
     super();
     this.#takesTurns = takesTurns;
@@ -92,6 +95,7 @@ export class EventQueue extends Fifo<Entry> {
     this.#busyAt = at;
   }
 
+  /** Whether the lock was seen to be busy at some time since this event arrived. */
   wasBusyFor({ since }: Entry): boolean {
     return this.#busyAt >= since;
   }

@@ -29,7 +29,10 @@ import { getMessageLog } from './message.log.js';
 const FIRST_RETRY_MS = 50;
 const MAX_RETRY_MS = 1_000;
 
-/** Ends an attempt that has got the lock. It is shared, because every event of a burst can need it. */
+/**
+ * Thrown by an attempt that has got the lock ahead of an earlier event, so that it releases the lock and waits for its
+ * turn. The error is shared, because every event of a burst can need it.
+ */
 const OUT_OF_TURN = new LockAbortedError({ cause: new Error('An earlier event has failed to get the lock.') });
 
 /** What a wait needs of its backlog. */
@@ -72,9 +75,11 @@ export class EventWait {
     }
   }
 
+  /** @throws if the event is cancelled, or reaches its deadline while another event is still ahead of it */
   async #waitForTurn(): Promise<void> {
     const { queue, entry, attempt } = this;
-    // The Locker does not see this event yet, but its publisher may already be waiting for it.
+    // Warns if the event waits for a key that its own publisher holds. The Locker does that for other waiters, but it
+    // does not see this event yet.
     const warning = startListenerWarning(attempt.locker, attempt.storeKeys, attempt.settings);
     await entry.waitForTurn(this.deadline);
     warning?.cancel();
@@ -95,7 +100,7 @@ export class EventWait {
       throw reportCall(attempt, queue.failure as Error, waitedMs);
     }
 
-    // The first event may still be waiting for a reply.
+    // The first event may still be waiting for the backend's reply, so its request decides between timeout and outage.
     const timeout = new LockTimeoutError(waitedMs, getErrorContext(attempt));
     const error = queues.explainExpiry(attempt.storeKeys, firstCall, timeout, queue.wasBusyFor(entry));
     throw reportRefusal(attempt, error, waitedMs);
@@ -106,7 +111,8 @@ export class EventWait {
     const now = systemClock.mono();
     const waitMs = Math.min(MAX_LEASE_MS, Math.max(1, this.deadline - now));
     const queuedMs = retry === 0 ? now - entry.since : 0;
-    // One key can have many local events, or the queues of many lists. Beyond its quota of waiters, they would all retry.
+    // Exempts the event from the Locker's quota of waiters. All local events of a key wait in the Locker, and so does
+    // the first event of each key list that contains the key. Those beyond the quota would keep retrying.
     const hasOwnQuota = this.backlog.isLocal || attempt.storeKeys.length > 1;
 
     const assertTurn = (): void => {
@@ -156,7 +162,8 @@ export class EventWait {
     const { queue, entry, attempt, deadline } = this;
     const now = systemClock.mono();
     if (error instanceof LockTimeoutError && !isUnansweredTimeout(error)) queue.recordBusy(Math.min(now, deadline));
-    // An event that becomes the first just before its deadline gets no reply of its own.
+    // A timeout means "busy" only if the lock was seen to be busy during this event's wait. An earlier event may have
+    // seen that, because an event that becomes the first just before its deadline gets no reply of its own.
     const isTimeout = error instanceof LockTimeoutError && queue.wasBusyFor(entry);
     if (!isTimeout && retry === 0) getMessageLog(attempt.locker).add(attempt.handler, 'delayed', error);
     queue.recordAttempt(isTimeout ? undefined : error);

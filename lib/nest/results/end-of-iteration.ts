@@ -7,8 +7,9 @@ const { setImmediate } = timers;
 let callbacks: Set<() => void> | undefined;
 
 /**
- * Calls `callback` at the end of this iteration of the event loop, when a port closes. Fake timers would postpone a
- * `setImmediate()`, so only Bun uses that: the ports of Bun 1.3 emit no 'close'.
+ * Calls `callback` at the end of this iteration of the event loop. It closes a MessagePort and waits for its 'close'
+ * event, because fake timers would postpone a `setImmediate()`. Only Bun uses that instead: the ports of Bun 1.3 emit
+ * no 'close'.
  *
  * @returns a function that cancels the call
  */

@@ -81,7 +81,8 @@ function waitForStreamEnd(
 }
 
 /**
- * `stop` ends the call, but not a promise that is still running in its Observable or stream.
+ * Calls `stop` when the lease's signal aborts. `stop` ends the locked call, but a promise in its Observable or stream
+ * may keep running, so the holder of a lost lease is recorded as `abandoned`.
  *
  * @returns a function that stops watching. A reentrant call may end long before the lease that owns the signal.
  */

@@ -1,4 +1,6 @@
 /*
+ * Keeps deeply nested locked Observables from overflowing the stack, as in this recursion:
+ *
  *     @Locked('tree')
  *     walk(levels: number): Observable<number> {
  *       return levels > 0 ? this.walk(levels - 1) : of(1);
@@ -7,8 +9,9 @@
  * rxjs passes a value up through all levels, and an unsubscribe down, in one call stack. Several hundred locked levels
  * would overflow it, and rxjs reports that as an uncaught exception.
  *
- * So if the stack is nearly full, a step waits until it has unwound to the outermost step, which then runs it. All steps keep
- * their order, and end before the outermost one returns, so a synchronous source still stops at once.
+ * A "step" passes one value, ending or unsubscribe through one level (see `held-subscription.ts`). If the stack is
+ * nearly full, a step waits until the stack has unwound to the outermost step, which then runs it. All steps keep their
+ * order, and end before the outermost one returns, so a synchronous source still stops at once.
  *
  * Operators can notice a postponed step: one that emits several values continues before the first has arrived. That is why
  * the free stack decides, and not a fixed depth, which would also affect recursions that fit.
@@ -52,7 +55,7 @@ function mustPostpone(): boolean {
   return postponed.length > 0 || (depth % STEPS_PER_CHECK === 0 && isStackNearlyFull());
 }
 
-/** Each argument of a call takes one slot of the stack. */
+/** Tests whether a call with that many arguments overflows the stack. Each argument takes one slot. */
 function isStackNearlyFull(): boolean {
   stackFiller ??= Array.from({ length: RESERVED_STACK_SLOTS });
 
