@@ -39,6 +39,7 @@ export function findBlockingChains(locks: Locks, keys: ReadonlySet<string>): Blo
       .sort()
       .join('\n');
     if (!cycles.has(cycleName)) cycles.set(cycleName, { links: cycle, isCycle: true });
+    // The keys that lead into the cycle form a chain of their own.
     if (cycleStart > 0) chains.push({ links: links.slice(0, cycleStart + 1), isCycle: false });
   }
 
@@ -64,6 +65,7 @@ export function findWaitPath(
   return undefined;
 }
 
+/** The one edge of the graph that a chain follows from a key: a holder, and a key that this holder waits for. */
 interface Step {
   readonly holder: HolderInfo | undefined;
   readonly nextKey: string | undefined;
@@ -99,6 +101,7 @@ function chooseStep({ holders }: LockInfo, stuck: ReadonlySet<string>): Step {
 function findStuckKeys(locks: Locks): Set<string> {
   const stuck = new Set(locks.keys());
   const isHolderStuck = ({ waitsFor }: HolderInfo): boolean => waitsFor.some((key) => stuck.has(key));
+  // A semaphore is stuck only if all of its holders are. For any other lock, one stuck holder is enough.
   const isKeyStuck = ({ holders, unknownHolders }: LockInfo): boolean =>
     holders.some(({ permits }) => permits !== undefined)
       ? unknownHolders === 0 && holders.every(isHolderStuck)

@@ -33,6 +33,7 @@ export function explainTimeout(lock: LockInspection, { byKey, now }: Snapshot, h
 
 function explainUnknownHolder({ state, gaps }: LockInspection): string {
   if (state === 'free') return 'The lock has become free since.';
+  // With one of these gaps, the gap's own message gives the cause.
   const cause = gaps.some(({ code }) => code === 'noHeartbeats' || code === 'omitted')
     ? ''
     : ': the lock was granted in the last 2 s, or to a process that sends no heartbeats';

@@ -10,8 +10,9 @@ import type { HeartbeatLoop } from './heartbeat/heartbeat-loop.js';
 import type { IncidentLog } from './incident-log.js';
 
 /**
- * Passes the events of a Locker to its log and its heartbeat loop. A paused leader election or job becomes a process
- * warning instead, so it is reported even without a logger.
+ * Passes the events of a Locker to its log and its heartbeat loop. If a leader election or a job cannot use the backend
+ * (`onPaused`), that becomes a process warning instead, so it is reported even without a logger. A job that an operator
+ * has paused (`onJobPaused`) goes to the log.
  */
 export class IncidentReporter implements IncidentListener<HeldLease> {
   readonly #pauses: LogLimiter<'store-unavailable'>;

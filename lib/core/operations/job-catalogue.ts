@@ -1,7 +1,7 @@
 /*
- * The keys of all scheduled jobs, so that `jobs()` can list a job that no running process schedules. The catalogue is
- * a sequence of marks (pages) that never expire. A reader stops at the first missing page. A job is added to the first
- * page that has room, and a page is never deleted.
+ * The keys of all scheduled jobs, so that `jobs()` can list a job that no running process schedules. The catalogue is a
+ * sequence of pages. Each page is a mark (a small compare-and-set record in the backend) that never expires. A reader
+ * stops at the first missing page. A job is added to the first page that has room, and a page is never deleted.
  */
 
 import { isObject } from '../util/is-object.js';

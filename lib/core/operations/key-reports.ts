@@ -11,6 +11,7 @@ import {
 import type { StoredHeartbeat } from './heartbeat/heartbeat-slots.js';
 import type { HolderInfo, LockInfo, ProcessInfo, WaiterInfo } from './lock-info.js';
 
+/** One entry of a heartbeat (a holder or a wait), together with the heartbeat and the process that it comes from. */
 export interface Report<Entry> {
   readonly entry: Entry;
   readonly record: HeartbeatRecord;
@@ -24,8 +25,9 @@ export interface KeyReports {
 }
 
 /**
- * Adds the entries of one heartbeat to `byKey`. Leaves out the waits of a silent process, which have probably ended.
- * Reading many slots takes a while, so the age of each heartbeat is counted up to its own read.
+ * Adds the entries of one heartbeat to `byKey`. If the process is silent (its heartbeats have stopped), its waits have
+ * probably ended, and are left out. Reading many heartbeats takes a while, so the age of each heartbeat is counted up
+ * to its own read.
  */
 export function addReports(
   byKey: Map<string, KeyReports>,
@@ -118,6 +120,10 @@ export function mayStillHold({ entry, process }: Report<ReportedHolder>): boolea
   return process.heartbeatAgeMs < entry.leaseMs + SILENT_AFTER_MS;
 }
 
+/**
+ * Whether a stored hold belongs to the reported holder. A hold reserves a block of tokens, so any token of that block
+ * matches. If the backend stores no token, only the mode and the age of the heartbeat can be checked.
+ */
 function confirms({ token, mode }: StoredHold, report: Report<ReportedHolder>): boolean {
   if (token === undefined) return mode === report.entry.mode && mayStillHold(report);
   const [first, count] = report.entry.block;

@@ -3,7 +3,10 @@
 import { type KeyReports, mayStillHold } from './key-reports.js';
 import type { LockInfo, LockTotals } from './lock-info.js';
 
-/** Lower ranks come first. Only ordinary keys count as omitted. Every key of a deadlock has a waiter. */
+/**
+ * Lower ranks come first, and `limit` cuts off only ordinary keys. It therefore never hides a part of a deadlock,
+ * because every key of a deadlock has a waiter.
+ */
 const RANK = { awaited: 0, leaderOrJob: 1, ordinary: 2 };
 
 /** Returns the keys to list, most urgent first, and the number of keys that `limit` leaves out. */

@@ -20,10 +20,16 @@ interface Wait {
   readonly waiters: readonly [Waiter<HeldLease>, ...Waiter<HeldLease>[]];
 }
 
-/** Describes the leases and waiters of one Locker. It reads the local queues on demand, so locking does no extra work. */
+/**
+ * Describes the leases and waiters of one Locker as a heartbeat record, and revokes its leases on request. It reads the
+ * local queues on demand, so locking does no extra work.
+ */
 export class LocalActivity {
   readonly #grantIds = new WeakMap<object, string>();
-  /** A number stays the same between heartbeats, so that it causes no write of a page. */
+  /**
+   * The number of each call with several locks, by its oldest lease. The number stays the same between heartbeats,
+   * because a changed entry would have to be written again (see `heartbeat/page-layout.ts`).
+   */
   readonly #callNumbers = new WeakMap<HeldLease, number>();
   #grantCount = 0;
   #callCount = 0;
@@ -101,6 +107,7 @@ export class LocalActivity {
     }
   }
 
+  /** Gives the leases of one call the same number. A call with a single lease gets none. */
   #numberCalls(leases: readonly HeldLease[]): Map<HeldLease, number> {
     const numbers = new Map<HeldLease, number>();
 
@@ -127,8 +134,8 @@ export class LocalActivity {
   }
 
   /**
-   * Returns the waits that began by the monotonic time `latest`. Standbys are left out: they wait for as long as the
-   * leader or the job runs, and a standby process should write nothing.
+   * Returns the waits that began by the monotonic time `latest`. Standbys, which wait to take over from a leader or a
+   * job, are left out: they wait for as long as the leader or the job runs, and a standby process should write nothing.
    */
   #getWaits(latest: number): Wait[] {
     const waits = this.getQueues().flatMap((queue): Wait[] => {
@@ -191,7 +198,8 @@ function findAwaitedKeys(waits: readonly Wait[]): AwaitedKeys {
 
   for (const { key, waiters } of waits) {
     for (const { call } of waiters) {
-      // A trial gives up its leases instead of waiting with them.
+      // A trial is a single attempt, for example on all keys of a call at once. If one key is busy, the call releases
+      // the others instead of waiting with them.
       if (call.trialUntil === undefined) add(call, key);
       for (let scope = call.held; scope; scope = scope.outer) add(scope.leases[0]?.call, key);
     }

@@ -1,6 +1,8 @@
 /*
- * The keys of the marks that inspection uses. They have no namespace, so that one listing can follow a blocking chain
- * across namespaces. docs/internals/storage-formats.md specifies the records.
+ * The keys of the marks (small compare-and-set records in the backend) that store heartbeats and the list of jobs. Each
+ * process writes its heartbeat to a numbered slot, and continues on pages if the slot is too small. The keys have no
+ * namespace, so that one listing can follow a blocking chain across namespaces. docs/internals/storage-formats.md
+ * specifies the records.
  */
 
 const PREFIX = 'nestjs-locked#';

@@ -7,7 +7,10 @@ import type { HeartbeatSlots, SlotReading } from './heartbeat-slots.js';
 import { addPages } from './page-reader.js';
 import { isRevoked } from './revoke-command.js';
 
-/** Sends revoke commands to one slot, and reads the answers. Concurrent revocations share all requests. */
+/**
+ * Sends revoke commands to another process through its slot (the record that stores its heartbeat), and reads the
+ * answers there. Concurrent revocations share all requests.
+ */
 export class CommandChannel {
   readonly sender: CommandSender;
   readonly #readSlot: () => Promise<SlotReading>;

@@ -1,6 +1,7 @@
 /*
- * Writes revoke commands to one slot. Concurrent commands share a write, so they do not conflict with each other. Those
- * that do not fit wait until the holder has read the others.
+ * Writes revoke commands to one slot, which is the record that stores the heartbeat of the holder's process. Concurrent
+ * commands share a write, so they do not conflict with each other. A command that does not fit into the slot waits
+ * until the holder has read the earlier ones.
  */
 
 import { LockBackendError } from '../../contract/errors.js';
@@ -82,7 +83,8 @@ export class CommandSender {
 
   /** Settles a request whose grant is no longer reported, or already has a command. */
   #settleIfNeedless(request: Request, record: HeartbeatRecord | undefined): boolean {
-    // A command for a grant that has left the pages does no harm.
+    // With pages, the slot lists only some of the grants, so the grant is assumed to exist. If it has ended, the
+    // command does no harm.
     const mayBeReported =
       record?.locker === request.locker &&
       (record.pages !== undefined || record.holders.some(({ id }) => id === request.id));
@@ -96,7 +98,8 @@ export class CommandSender {
   /** Writes as many commands as fit. Returns `false` after a conflict, or if the holder must read others first. */
   async #write({ text, record: stored, readAt }: StoredHeartbeat, requests: readonly Request[]): Promise<boolean> {
     const isSilent = readAt - stored.at > SILENT_AFTER_MS;
-    // A stream of commands would make every heartbeat conflict, so that none is confirmed.
+    // Let the holder write first. A stream of commands would make every heartbeat conflict, so that no command would be
+    // confirmed.
     const isHeartbeatDue = !isSilent && readAt - stored.at > HEARTBEAT_INTERVAL_MS;
     if (isHeartbeatDue && getCommands(stored).length > 0) return false;
 

@@ -36,7 +36,7 @@ export class HeartbeatLoop {
     private readonly client: BackendClient,
     private readonly clock: Clock,
     private readonly local: LocalActivity,
-    /** `undefined` if heartbeats are off, or the backend has no marks. */
+    /** `undefined` if heartbeats are off, or the backend cannot store them. */
     private readonly writer: HeartbeatWriter | undefined,
     private readonly log: IncidentLog | undefined,
   ) {}

@@ -1,6 +1,9 @@
 /*
  * The heartbeat record: what one Locker holds and waits for. It is stored as JSON, so the field names must not change.
  * All times are in ms since the Unix epoch, on the backend's clock.
+ *
+ * Each holder or wait is an "entry". The record is stored in the Locker's "slot" (`heartbeat-slots.ts`), whose length
+ * is limited. If the entries do not fit, they are stored in further records, the "pages" (`page-writer.ts`).
  */
 
 import { isObject } from '../../util/is-object.js';
@@ -90,7 +93,7 @@ export interface HeartbeatRecord extends Activity {
   readonly pid: number;
   readonly instance: string;
   readonly at: number;
-  /** The number of holders and waits that did not fit. */
+  /** The number of holders and waits that did not fit into the slot. */
   readonly omitted: number;
   /** Set if the entries do not fit into the slot. The pages then have all of them. */
   readonly pages?: PageSummary | undefined;

@@ -1,6 +1,7 @@
 /*
- * Decides which page stores each entry of a heartbeat. An entry stays on its page for as long as it fits there. A change
- * therefore rewrites one page, and a reader finds the entry although it reads the pages at different times.
+ * Distributes the entries (holders and waits) of a large heartbeat over its pages, which are records of limited length.
+ * An entry stays on its page for as long as it fits there. A change therefore rewrites one page, and a reader finds the
+ * entry although it reads the pages at different times.
  */
 
 import { getEntryId, type Activity, type Entry } from './heartbeat-record.js';

@@ -1,3 +1,8 @@
+/*
+ * Reads the pages of another process's heartbeat. The heartbeat is stored in one record, its slot. If its entries (the
+ * holders and waits) do not fit there, all of them are stored in further records, the pages. See `page-writer.ts`.
+ */
+
 import type { BackendClient } from '../../backend/backend-client.js';
 import { mapConcurrently } from '../../util/map-concurrently.js';
 import { getPageKey } from '../record-keys.js';
@@ -26,6 +31,7 @@ function merge(record: HeartbeatRecord, pages: readonly (StoredItem[] | undefine
   // The slot is current even if a page could not be written, and its entries can have commands.
   for (const entry of inSlot) {
     const id = getEntryId(entry);
+    // A full slot lists a revoked holder without the reason (see `fitRecord`), which the page still has.
     const hasLostReason = isHolder(entry) && entry.revoke === '' && entries.has(id);
     if (!hasLostReason) entries.set(id, entry);
   }

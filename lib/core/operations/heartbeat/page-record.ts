@@ -1,6 +1,7 @@
 /*
- * The text of a heartbeat page. An entry that is longer than a page, such as one with long keys on a backend with short
- * marks, is cut into parts. They carry a digest of the entry, so that parts of two versions are never joined.
+ * The text of a page: one of the extra records that store the entries (holders and waits) of a large heartbeat. An
+ * entry that is longer than a page, such as one with long keys on a backend with short marks, is cut into parts. The
+ * parts carry a digest of the entry, so that parts of two versions are never joined.
  */
 
 import { createHash } from 'node:crypto';
@@ -23,6 +24,7 @@ export interface PageItem {
 }
 
 interface Part {
+  /** The digest of the whole entry's text. */
   readonly of: string;
   readonly index: number;
   readonly text: string;

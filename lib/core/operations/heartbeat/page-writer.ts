@@ -1,6 +1,7 @@
 /*
- * If a Locker has more locks and waits than its slot can list, it stores all of them on pages, and the slot only has a
- * copy of the oldest. Pages are marks that only the owner of the slot writes.
+ * If a Locker has more locks and waits than its slot (the record of its heartbeat) can list, it stores all of them on
+ * pages, and the slot only has a copy of the oldest. Pages are further compare-and-set records, which only the owner of
+ * the slot writes.
  *
  * A heartbeat writes the pages that have changed, and renews at most one other page. Unchanged locks therefore cost at
  * most one more request a second, however many there are. Pages that are no longer needed are left to expire, because a
@@ -106,7 +107,10 @@ export class PageWriter {
     if (isWritten) this.#stored[index] = { content, text, writtenAt };
   }
 
-  /** Reads the slot after the page, so that it never overwrites the page of a Locker that has taken the slot since. */
+  /**
+   * Replaces a page that has an unexpected text, for example from an earlier owner of the slot. It reads the slot after
+   * the page, so that it never overwrites the page of a Locker that has taken the slot since.
+   */
   async #overwrite({ keepMs, ownsSlot }: Batch, key: string, text: string): Promise<boolean> {
     const stored = await this.client.readMark(key);
     return (await ownsSlot()) && (await this.client.replaceMark(key, stored.text, text, keepMs));
