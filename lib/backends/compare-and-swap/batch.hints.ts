@@ -1,4 +1,5 @@
-// What the backend and a built-in adapter with batches tell each other. Safety does not depend on it.
+// The private additions to the adapter interface, for an adapter that combines many requests into one command, as
+// MongoDB's does. Safety does not depend on them.
 
 import type { SwapRequest } from './adapter.js';
 

@@ -1,6 +1,7 @@
 /*
- * Each mark has a record of its own: `<format version>:<time to live in ms, or nothing>:<text>`. The time to live counts
- * from the write of the record. The store deletes the record later than that, so readers check the expiry themselves.
+ * A mark is a short text that is changed by compare-and-set, such as a job record or a heartbeat. Each mark has a
+ * record of its own: `<format version>:<time to live in ms, or nothing>:<text>`. The time to live counts from the write
+ * of the record. The store deletes the record later than that, so readers check the expiry themselves.
  *
  * The functions `planRead` and `planReplace` decide without I/O. RecordStore first calls them with the record that it has
  * cached and an estimate of the server's clock, and again whenever that turns out to be outdated.

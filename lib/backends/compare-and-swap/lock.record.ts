@@ -1,9 +1,16 @@
-/* The text of a lock record. docs/internals/storage-formats.md specifies it. */
+/*
+ * Parses and formats a lock record, which has the holders, the queue and the last fencing token of one key.
+ * docs/internals/storage-formats.md specifies it.
+ */
 import { createHash } from 'node:crypto';
 import type { Wish } from '../../core/contract/backend.js';
 import { UnreadableRecordError } from './record.error.js';
 
-/** When an entry expires. */
+/**
+ * When an entry (a holder or a waiter) expires. A process does not know in advance when the server will apply its
+ * write, so it stores a new lease as `"+10000"`: 10 s after the server's timestamp of that write. The next write
+ * replaces that timestamp, and therefore converts the expiry to an absolute time.
+ */
 export interface Expiry {
   /** The server's time in ms. For an entry with `afterWriteMs`, it is an estimate and is not stored. */
   readonly at: number;
@@ -43,6 +50,7 @@ export interface LockRecord {
 }
 
 const FORMAT_VERSION = 1;
+/** The maximum number of fencing tokens in one grant. */
 export const MAX_TURNS = 2 ** 16;
 /**
  * The number of releases that a record lists. If a release gets no reply and this many others follow, the holder cannot tell

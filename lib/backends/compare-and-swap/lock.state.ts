@@ -51,13 +51,14 @@ const RENEWAL_DUE_AT = 0.7;
 const MAX_ASSUMED_LEASE_MS = 10_000;
 
 /**
- * The locking rules, as changes to a record without expired entries. They do no I/O, and each can be repeated: an
- * operation whose write has an unknown outcome is simply run again on the current record.
+ * The locking rules, as changes to the record of one key. `LockUpdater` removes the expired entries, runs a batch of
+ * operations on this object, and then writes the record if `isChanged` is set. The operations do no I/O, and each can
+ * be repeated: an operation whose write has an unknown outcome is simply run again on the current record.
  */
 export class LockState {
   /** Whether the record must be written for the results of the operations to be true. */
   isChanged = false;
-  /** The listeners of the renewals that the write contains. */
+  /** One listener for each renewal in the write. It is called if the store confirms the write after its timeout. */
   readonly lateWriteListeners: LateWriteListener[] = [];
   /** Whether an operation renews or ends a hold. */
   #servesHolder = false;
@@ -113,7 +114,8 @@ export class LockState {
     }
 
     const position = ahead.length;
-    // A crowd that joins the queue must not take every write, so a newcomer never follows another waiter closely.
+    // If many processes join the queue at once, they must leave time for the holder's release. So a newcomer to a long
+    // queue yields if the last write was another waiter's.
     this.#joinsCrowd = index < 0 && waiters.length >= this.crowdSize;
     if (this.#joinsCrowd && waiters.some(({ expiry }) => expiry.isFromLastWrite)) this.#rival ??= 'handoff';
     if (attempt.joinsQueue) this.#keepInQueue(attempt, waiters[index], position);
@@ -149,6 +151,7 @@ export class LockState {
       return record.released.length < MAX_RELEASED ? false : undefined;
     }
 
+    // Give the unused tokens back, unless a later grant has reserved tokens after them.
     if (record.lastToken === holder.firstToken + holder.tokenCount - 1) {
       record.lastToken = holder.firstToken + Math.min(usedTokens, holder.tokenCount) - 1;
     }
@@ -168,8 +171,10 @@ export class LockState {
 
   /**
    * Removes the owner's hold or queue entry. It writes even if there is none, because the new version makes a swap of
-   * this owner fail if that swap is still on its way to the store. Another process's write does the same, and the second
-   * lost race proves one. The first may only mean that the cached record was old.
+   * this owner fail if that swap is still on its way to the store.
+   *
+   * A write of another process has the same effect, so no write is needed after two lost races (swaps that failed
+   * because the record had changed). One lost race proves nothing, because the cached record may just have been old.
    */
   abandon(owner: string, lostRaces: number): void {
     const { holders, waiters } = this.record;
@@ -199,8 +204,9 @@ export class LockState {
   }
 
   /**
-   * The record does not store the length of a lease. The callers of one key usually agree on it, and it is at most the
-   * time from the grant, which the first token gives in µs, to the expiry.
+   * Estimates whether another holder is about to renew. The record does not store the length of its lease. The callers
+   * of one key usually agree on that length, and it is at most the time from the grant to the expiry. The first token
+   * gives the time of the grant in µs.
    */
   #isRenewalDue({ expiry, firstToken }: Holder, ownLeaseMs: number): boolean {
     const leaseMs = Math.min(ownLeaseMs, expiry.at - firstToken / 1000, MAX_ASSUMED_LEASE_MS);
@@ -233,7 +239,8 @@ export class LockState {
     const ttlMs = Math.max(usualTtlMs, this.minWaiterTtlMs);
 
     if (existing) {
-      // A crashed holder stays due for renewal for longer than an entry lasts.
+      // Stop yielding when the entry is about to expire. A crashed holder stays due for renewal for longer than an
+      // entry lasts, so the waiter would lose its place.
       if (existing.expiry.at - this.now < ttlMs / 3) this.#rival = undefined;
       if (existing.expiry.at - this.now < (ttlMs * 2) / 3) this.#expireAfterWrite(existing, ttlMs);
     } else if (position < this.capacity) {

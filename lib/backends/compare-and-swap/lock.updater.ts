@@ -44,16 +44,18 @@ interface Backlog {
  */
 const MAX_STALL = { ms: 250, roundTrips: ROUND_TRIPS_PER_UPDATE };
 /**
- * On a slow store, a queue entry lasts this many round trips, so that its refresh survives a few conflicts. The limit in
- * timeouts applies if the measured round trip includes a pause of this process.
+ * On a slow store, a queue entry lasts this many round trips, so that its refresh survives a few conflicts. A pause of
+ * this process can inflate the measured round trip, so the time is limited to `maxTimeouts` × `operationTimeout`.
  */
 const SLOW_WAITER_TTL = { roundTrips: 12, maxTimeouts: TIMEOUT_SHARES.compareAndSwapWaiterTtl };
 /** Waiters count as a crowd if one write for each of them takes this long. In a shorter queue, yielding costs more. */
 const CROWD_MS = 500;
 
 /**
- * Runs this process's operations on each key in batches, with one swap per batch. They then do not conflict with each
- * other, and a release and the next request for the key share a round trip. Safety does not depend on the batching.
+ * Runs this process's operations on a key (acquire, renew, release and so on) in batches. It applies all operations of
+ * a batch to the key's record, and writes the result with one compare-and-swap. The operations then do not conflict
+ * with each other, and a release and the next request for the key share a round trip. Safety does not depend on the
+ * batching.
  *
  * A call may follow another operation on its key, and each of the two can time out on a write and then on a read. After a
  * write has timed out, a renewal can also wait for the operation ahead of it.
@@ -69,7 +71,7 @@ export class LockUpdater {
     this.#capacity = getCapacity(settings.maxTextLength);
   }
 
-  /** @param isPoll whether a result that needs no write may come from a hint, which can be stale */
+  /** @param isPoll whether a result that needs no write may come from the adapter's `peek`, which can be stale */
   run<T>(key: string, run: Operation<T>, isPoll = false): Promise<Updated<T>> {
     return new Promise((resolve, reject) => {
       const operation: PendingOperation = { run, isPoll, resolve: (result) => resolve(result as Updated<T>), reject };
@@ -132,12 +134,14 @@ export class LockUpdater {
     const value = batch.map(({ run }) => run(state, contention));
     if (!state.isChanged) return { value };
     const entries = getEntries(record);
-    // The next write replaces the timestamp from which these entries are counted, so it must be read first.
+    // These entries expire relative to the timestamp of the last write, which is only estimated. The next write
+    // replaces that timestamp, so the real one must be read first.
     if (entries.some(({ expiry }) => expiry.isEstimated)) return undefined;
     // The record outlives its entries, and stays until the clock is far past its last token.
     const neededUntil = Math.max(now, record.lastToken / 1000, ...entries.map(({ expiry }) => expiry.at));
     const ttlMs = neededUntil - earliestNow + this.settings.idleTtlMs;
     const { yieldsTo, canWait, servesHolder, lateWriteListeners } = state;
+    // Each successful renewal adds one listener, so this is true if the batch contains nothing else.
     const isRenewal = lateWriteListeners.length === batch.length;
     return {
       value,

@@ -6,10 +6,11 @@ import { TIMEOUT_SHARES } from '../../core/contract/timeout-shares.js';
 import type { AdapterClient } from './adapter.client.js';
 
 /**
- * An urgent write of another process: a renewal that is due, or a release and the grant that follows it.
+ * An urgent write of another process, for which this process delays its own: a renewal that is due, or a release and
+ * the grant that follows it.
  *
- * A contended renewal takes three round trips, and two more for each further conflict. Waiters make way for it in the
- * last 70 % of a lease, for at most 7 s.
+ * A contended renewal takes three round trips, and two more for each further conflict. Waiters make way for a renewal
+ * in the last 70 % of a lease, for at most 7 s.
  */
 export type Rival = 'renewal' | 'handoff';
 
@@ -20,6 +21,7 @@ interface Activity {
   markerVersion?: string | undefined;
 }
 
+/** The text of a wait marker: the format version, and the requested pause in ms. */
 const MARKER_PATTERN = /^1:(\d{1,3})$/;
 const MARKER_LIFETIME_MS = 1_000;
 /** The longest pause that a process requests: this many ms or round trips, whichever is longer. */
@@ -33,16 +35,18 @@ const WRITES_PER_CHECK = 16;
 const ACTIVITY_TIMEOUT_MS = 1_000;
 
 /**
- * Keeps a busy process from starving the others. A process that knows the current version needs one round trip per
- * write, while the others need two: a read and a swap. If it writes without a break, their swaps always fail, so they
- * can neither join the queue nor renew a shared hold.
+ * Keeps a busy process from starving the others. A swap (a compare-and-swap) needs the current version of the key's
+ * record. The process that wrote last knows that version, and needs one round trip per write, while the others need
+ * two: a read and a swap. If that process writes without a break, their swaps always fail, so they can neither join the
+ * queue nor renew a shared hold.
  *
  * A process whose swaps keep failing therefore writes a wait marker: a separate record that asks for a pause. A process
  * that writes often reads that marker now and then, and pauses once for each new marker. Markers are only hints, and
  * safety does not depend on them.
  *
- * A crowd starves a holder in a similar way, because a record takes only about one write per round trip, however many
- * processes try. Writes that can wait therefore leave a gap after the previous write, which the holder's retry uses.
+ * A crowd of waiters starves a holder in a similar way, because a record takes only about one write per round trip,
+ * however many processes try. Writes that can wait therefore leave a gap after the previous write, which the holder's
+ * retry uses.
  */
 export class WriteThrottle {
   readonly #activities = new ExpiringMap<Activity>();
