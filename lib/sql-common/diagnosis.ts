@@ -1,3 +1,8 @@
+/*
+ * Classifies the errors of the SQL drivers, so that a caller knows whether to retry, whether the statement may have
+ * been applied, and what to tell the user. Each engine has its own rules in `<engine>.diagnosis.ts`.
+ */
+
 /** The classification of a database error. */
 export interface Diagnosis {
   /**

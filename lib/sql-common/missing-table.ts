@@ -1,3 +1,8 @@
+/*
+ * Builds the error messages for a missing table. The SQL backends have two: the lock table, and the marks table, which
+ * stores small records such as those of jobs, claims and heartbeats.
+ */
+
 import { DEFAULT_TABLE } from './table-name.js';
 
 /** Ends the name of the marks table. */

@@ -18,9 +18,10 @@ type PurgeSlice = (after: string) => Awaitable<string | undefined>;
  * A short-lived process may end before its first scan does. That scan therefore continues briefly at shutdown. It also
  * begins at a key that the process has used, so that such processes do not all scan only the first rows of the table.
  *
- * Obsolete rows are expired marks, and lock rows that have been free for a day. Fencing tokens still increase after a
- * purge, because they follow the server's clock. A scan reads 200 rows four times per second. A script that runs for
- * less than 30 s purges only if it calls `app.close()` or `locker.close()`, which then takes a little longer.
+ * Obsolete rows are the expired rows of the marks table, and lock rows that have been free for a day. Fencing tokens
+ * still increase after a purge, because they follow the server's clock. A scan reads 200 rows four times per second. A
+ * script that runs for less than 30 s purges only if it calls `app.close()` or `locker.close()`, which then takes a
+ * little longer.
  */
 export class PurgeScheduler {
   #timer: ClockTimer | undefined;

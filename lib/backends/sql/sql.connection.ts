@@ -14,6 +14,7 @@ import type { Dialect, LockTable, RunOperation, Operation } from './table/lock-t
 export class SqlConnection {
   /** The operation timeout, in ms. The driver's timeouts are derived from it when the table is opened. */
   timeoutMs = OPERATION_TIMEOUT_MS;
+  /** The key of the latest operation, at which the first purge begins. */
   #lastKey: string | undefined;
   readonly #lockPurge = new PurgeScheduler(
     (after) => this.run((table) => table.purge(after)),
@@ -62,6 +63,7 @@ export class SqlConnection {
     const deadline = systemClock.mono() + timeoutMs;
     this.#lastKey = key ?? this.#lastKey;
     let table = this.#table;
+    // Whether an earlier attempt may have been applied, although it failed.
     let mayBeDone = false;
     for (let attempt = 1; ; attempt++) {
       try {
@@ -92,7 +94,8 @@ export class SqlConnection {
           });
         }
 
-        // After a later attempt, core's own timeout would replace the error that names the cause.
+        // The pause ends at the deadline. If the last attempt came later, the core's own timeout would replace the
+        // error that names the cause.
         await backOff(attempt, kind, deadline - systemClock.mono());
       }
     }
@@ -163,7 +166,10 @@ export class SqlConnection {
   }
 }
 
-/** The error of the last statement does not cover an earlier one, whose grant or queue entry the core must still abandon. */
+/**
+ * Marks the outcome as unknown. The last statement was not applied, but an earlier one may have left a grant or a queue
+ * entry, which the core must still abandon.
+ */
 function withUnknownOutcome(error: Error): Error {
   if (!(error instanceof LockBackendError) || error.outcome === 'unknown') return error;
   const { message, transient, unprepared, key, backend, cause } = error;

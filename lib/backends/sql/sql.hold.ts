@@ -5,8 +5,8 @@ import type { Grant, RunOperation, Operation, SentAt } from './table/lock-table.
 import type { FairnessDelay } from './waiting/fairness-delay.js';
 
 /**
- * An exclusive hold. Statements match its row by owner and not by token, because each turn uses a different token of
- * the grant.
+ * An exclusive hold. Statements match its row by owner and not by token, because the hold can serve several local
+ * callers in turn, and each of them uses a different token.
  */
 export class SqlHold implements Hold {
   readonly first: bigint;

@@ -9,8 +9,9 @@ interface Address {
 }
 
 /**
- * With `replication`, TypeORM ignores the top-level `url`. The lock pool uses it, unless the master has its own. Using
- * the master instead would give a key two holders during an upgrade, so this only warns.
+ * Warns if the locks may be in another database than the application's data. With `replication`, TypeORM ignores the
+ * top-level `url`, but the lock pool uses it, unless the master has its own. Switching to the master would give a key
+ * two holders during an upgrade, because the old processes would still lock at `url`.
  */
 export function warnIfUrlIsNotMaster({ type, url, replication }: ServerOptions, onWarning: OnWarning): void {
   const master = replication?.master;

@@ -30,8 +30,9 @@ export interface MarkTableDriver {
 const NO_EXPIRY_MS = 1e15;
 
 /**
- * The marks table, which stores small compare-and-set records. Plain locks do not need it, so it is prepared on first
- * use. A backend that has created the lock table has already tried to create this one too.
+ * The marks table, which stores small compare-and-set records, such as job records, claims and heartbeats. Plain locks
+ * do not need it, so it is prepared on first use. A backend that has created the lock table has already tried to create
+ * this one too.
  *
  * At startup, a job with `once: 'tick'` waits up to 10 s for a missing marks table, whereas `LockedStore` only warns.
  */

@@ -3,7 +3,10 @@ import type { MysqlPool, MysqlQuery, PinnedConnection } from './mysql.pool.js';
 import { MysqlRunner } from './mysql.runner.js';
 import { BLOCK_MS, type SessionLockStatements, toSessionLockName } from './session-lock.statements.js';
 
-/** A connection of the pool that is set aside for the session lock of one queue entry. It runs one statement at a time. */
+/**
+ * A connection of the pool that is set aside for the session lock of one queue entry. It runs one statement at a time.
+ * A session lock (GET_LOCK) only serves to wake the next waiter: see `session-locks.ts`.
+ */
 export class LockSession {
   /** Runs statements on this connection. Use it only while {@link isIdle}. */
   readonly runner = new MysqlRunner((_priority, query) => this.#execute(query));
@@ -32,7 +35,8 @@ export class LockSession {
    * @returns `undefined` if the waiter has to poll
    */
   waitForUnlock(entry: string): Promise<boolean> | undefined {
-    // A statement outlives a wait that core has interrupted, and the next part of that wait takes it over.
+    // The core interrupts a wait from time to time, but the blocked statement keeps running. When the wait continues,
+    // it gets the promise of that statement.
     if (this.isIdle && entry !== this.#unlockedEntry) this.#waiting = this.#block(entry);
     return this.#waiting;
   }

@@ -1,6 +1,7 @@
 // mysql2 needs the login before it connects, so during an outage every retry would call the `credentials` function.
-// Instead, a login that met an unavailable server also serves the attempts that follow shortly. If the server refuses
-// such a login, the attempt is repeated at once with a new one, so reuse never fails a statement after a rotation.
+// Instead, if an attempt finds the server unavailable, its login is kept as a spare for the attempts that follow
+// shortly. If the server refuses such a login, the attempt is repeated at once with a new one, so reuse never fails a
+// statement after a rotation.
 //
 // No attempt is postponed, because a pause would hold up the renewals when the server returns.
 
@@ -10,7 +11,7 @@ import { systemClock } from '../../../core/time/clock.js';
 import { diagnoseMysql } from '../../../sql-common/mysql.diagnosis.js';
 import type { DriverOptions } from '../pool/server.js';
 
-/** Counted from the return of the function. */
+/** How long a spare login is used, counted from the return of the `credentials` function. */
 const REUSE_MS = 200;
 
 /** Supplies the logins of one backend. It outlives the pools, because each failed start discards one. */
@@ -21,7 +22,7 @@ export class LoginSource {
   constructor(private readonly getCredentials: GetCredentials) {}
 
   /**
-   * Calls the function, and returns its result as options of mysql2.
+   * Calls the `credentials` function, and returns its result as options of mysql2.
    *
    * @throws LockBackendError if the function fails
    */

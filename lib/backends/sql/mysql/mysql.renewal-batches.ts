@@ -49,7 +49,10 @@ export class MysqlRenewalBatches implements RenewalBatches {
     };
   }
 
-  /** A suspension outlasts the queued renewals, because the keys of another failed batch would overtake them. */
+  /**
+   * Whether renewals must be sent one by one for now. A suspension continues while single renewals are queued for a
+   * connection, because the keys of another failed batch would overtake them.
+   */
   isSuspended(hasQueuedRenewals: boolean): boolean {
     if (this.#hasRenewed) return false;
     return hasQueuedRenewals || systemClock.mono() < this.#suspendedUntil;
@@ -89,6 +92,7 @@ function parseRenewedKeys(batch: readonly BatchValues[], { insertId, affectedRow
   throw !hasExtraBits && keys.length > Number(affectedRows) ? new UnconfirmedKeysError(message) : new Error(message);
 }
 
+/** Whether the server or a proxy does not support the batch, which deserves a warning. */
 function isRefusal(error: unknown): boolean {
   // Without the connection flag FOUND_ROWS, a correct row count omits a row whose expiry was already late enough.
   if (error instanceof UnconfirmedKeysError) return false;

@@ -1,14 +1,15 @@
 /*
  * How a waiter learns of a release on MySQL and MariaDB, which have no notifications.
  *
- * On a contended key, the statement that creates a queue entry takes a session lock (GET_LOCK) named after it. The key's
- * release frees that lock. A waiter blocks on the lock of the entry ahead (state `User lock`), and then calls `acquire`.
- * Both writes run under the row lock, so a visible entry already has its session lock, and a woken waiter's `acquire`
- * follows the release's commit.
+ * On a contended key, the statement that creates a queue entry takes a session lock (GET_LOCK) named after it. The
+ * key's release frees that lock. A waiter blocks on the lock of the entry ahead (state `User lock`), and then calls
+ * `acquire`. The join and the release both run under the row lock, so a visible entry already has its session lock, and
+ * a woken waiter's `acquire` follows the release's commit.
  *
  * Invariants:
  * - A session lock is only a hint. The row decides who holds the key, and a blocked statement never changes the row.
- * - At most two pooled connections are sessions. They leave one for holders and one for other statements.
+ * - At most two pooled connections are set aside to hold session locks. These "sessions" leave one connection for
+ *   holders and one for other statements.
  * - No statement waits for a session. If the owner's session is missing, blocked or broken, the statement uses the pool.
  * - A connection returns to the pool only without session locks.
  *
@@ -83,7 +84,8 @@ export class SessionLocks {
   /**
    * Runs a write on the owner's session. The write must release the session lock if it matches the row.
    *
-   * @param getHeir returns the owner whose session lock the write has taken instead, if any
+   * @param getHeir returns the owner that takes the session over, if any. A release can queue this process's next
+   * owner, and take that owner's session lock in the same write
    * @returns `undefined` if the caller must send the write without the session lock
    */
   async unlock(
@@ -145,7 +147,10 @@ export class SessionLocks {
     this.#byOwner.set(owner, { session, expiry: systemClock.setTimer(() => this.end(owner), MAX_SESSION_MS) });
   }
 
-  /** Takes the session from its owner, unless it has ended in the meantime and is not the `expected` one. */
+  /**
+   * Takes the session from its owner, and returns it. With `expected`, it does nothing if the owner's session has ended
+   * or has been replaced in the meantime.
+   */
   #detach(owner: string, expected?: LockSession): LockSession | undefined {
     const assigned = this.#byOwner.get(owner);
     if (!assigned || (expected && assigned.session !== expected)) return undefined;

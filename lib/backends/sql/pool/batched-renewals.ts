@@ -10,7 +10,10 @@ import type { OnWarning } from '../../../core/backend/backend-warnings.js';
 /** The pauses between attempts to renew a locked row. After the last attempt, the holder's own retries take over. */
 const RETRY_DELAYS_MS = [5, 10, 20, 40, 80, 160, 160, 160, 160];
 
-/** The batch statements take the same three values for each key. */
+/**
+ * The engine's SQL for renewals. `name` is the owner as the row stores it. The batch statements take the same three
+ * values for each key as `renew`.
+ */
 export interface RenewalStatements {
   /** Waits for a locked row. Resolves to `undefined` if the lease is lost. */
   renew(key: string, name: string, leaseMs: number): Promise<SentAt | undefined>;
@@ -23,7 +26,8 @@ export interface RenewalStatements {
 }
 
 /**
- * Renews exclusive leases so that locked rows cannot occupy the pool.
+ * Renews exclusive leases on PostgreSQL, MySQL and MariaDB. An ordinary UPDATE waits while another transaction has
+ * locked its row, so a few locked rows could occupy all connections, and cost other keys their leases.
  *
  * Only one renewal at a time uses the statement that waits for its row. Meanwhile, the others use batches, which skip
  * locked rows. A skipped key pauses without a connection, and then tries again in the same way.

@@ -19,8 +19,8 @@ interface SchedulerOptions {
 
 /**
  * Shares the backend's small connection pool between three priority classes, so that a release never queues behind the
- * polls of many waiters. `acquirer` statements never occupy all connections, and `renewal` statements only in a pool of 2,
- * or with `lendsLastConnection`.
+ * polls of many waiters. `acquirer` statements never occupy all connections. `renewal` statements do so only in a pool
+ * of 2, or with `lendsLastConnection`.
  */
 export class ConnectionScheduler {
   readonly #waiting: Readonly<Record<Priority, Fifo<ConnectionRequest>>> = {

@@ -5,8 +5,9 @@ import { ExpiringMap } from '../../../core/time/expiring-map.js';
 const TTL_MS = 1_000;
 
 /**
- * Remembers which keys were recently contended between processes. The fast-path statements `take` and `free` would do
- * nothing for such a key, so the full statement is sent immediately. A wrong guess only costs time.
+ * Remembers which keys were recently contended between processes. The short statements `take` and `free` acquire and
+ * release only a key that nobody waits for. They would do nothing for a contended key, so the full statement is sent
+ * immediately. A wrong guess only costs time.
  */
 export class ContendedKeys {
   readonly #keys = new ExpiringMap<true>();

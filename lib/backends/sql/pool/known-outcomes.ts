@@ -1,6 +1,7 @@
 /*
- * An error alone does not always tell the outcome of its operation. A driver reports a reset or a timeout in the same way
- * whether it was still connecting or had sent the statement, and a failed read may follow a successful write.
+ * An error alone does not always tell the outcome of its operation. A driver reports a reset or a timeout in the same
+ * way whether it was still connecting or had sent the statement, and a failed read may follow a successful write. The
+ * code that knows better records the outcome here, and `SqlConnection` reads it when it converts the error.
  */
 
 import type { Diagnosis } from '../../../sql-common/diagnosis.js';

@@ -1,3 +1,8 @@
+/*
+ * What the dialects of PostgreSQL and MySQL share: their settings, their timeouts, and the steps that create and check
+ * their tables at startup. The marks table is the second table, for small records such as those of jobs and heartbeats.
+ */
+
 import { OPERATION_TIMEOUT_MS } from '../../../core/contract/deadline.js';
 import { LockBackendError } from '../../../core/contract/errors.js';
 import { TIMEOUT_SHARES } from '../../../core/contract/timeout-shares.js';
@@ -43,8 +48,9 @@ export const KEEP_ALIVE_MS = 10_000;
 export const CLOSE_TIMEOUT_MS = 500;
 
 /**
- * How long an opening backend waits for the creation of the marks table, as shares of `operationTimeout`: for the
- * statement, and since it began to open. The latter ends before `sqlRetries`, after which opening fails.
+ * How long an opening backend waits for the creation of the marks table, as shares of `operationTimeout`. `statement`
+ * counts from the start of the statement, and `opening` from when the backend began to open. `opening` is below
+ * `TIMEOUT_SHARES.sqlRetries`, after which the backend would fail to open.
  */
 const MARK_TABLE_SHARES = { statement: 0.25, opening: 0.8 };
 
@@ -104,8 +110,9 @@ export async function prepareTable(run: RunSql, spec: TableSpec): Promise<boolea
 }
 
 /**
- * Creates the marks table together with a new lock table, so that other processes, such as the CLI, find it. An existing
- * database may expect it from a migration, or from another role, which must then own it.
+ * Creates the marks table together with a new lock table, so that other processes, such as the CLI, find it. If the
+ * lock table already exists, the marks table may be meant to come from a migration, or to belong to another role, so it
+ * is not created early.
  *
  * Plain locks do not need that table, so this must not fail their startup. The table's first use repeats the statement,
  * and reports its error. A statement that is slow, for example behind an open migration, continues in the background.

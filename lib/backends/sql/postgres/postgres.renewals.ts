@@ -4,6 +4,7 @@ import { createPostgresBatch } from './postgres.batch.js';
 import type { PreparedStatements } from './postgres.pool.js';
 import type { postgresStatements } from './postgres.statements.js';
 
+/** Supplies PostgreSQL's statements to `BatchedRenewals`, which decides when to send each of them. */
 export function createPostgresRenewals(
   sql: ReturnType<typeof postgresStatements>,
   prepared: PreparedStatements,

@@ -26,8 +26,9 @@ const MAX_JOIN_WINDOW_MS = 50;
 const MAX_YIELD_MS = 100;
 
 /**
- * An immutable list of a key's shared holders, as stored in the `owner` column. docs/internals/storage-formats.md has the
- * grammar.
+ * An immutable list of a key's shared holders, as stored in the `owner` column. For example,
+ * `~ann:1800000010000,bob:1800000012000` lists two readers with their expiries. A permit has its limit as a third
+ * field. docs/internals/storage-formats.md has the grammar.
  */
 export class SharedHolderList {
   private constructor(

@@ -10,7 +10,11 @@ import { blockedForMs, remainingYieldMs, SharedHolderList } from './shared-holde
  */
 const PERMIT_MARKER = { minTtlMs: 250, maxTtlMs: 1_200 };
 
-/** Creates the wait strategy for a permit, or for a read lock if `permits` is `Infinity`. */
+/**
+ * Creates the wait strategy for a permit, or for a read lock if `permits` is `Infinity`. Each poll reads the row, and
+ * returns `undefined` if the waiter can try to acquire now. Otherwise it refreshes the row's wait marker if necessary,
+ * so that a release notifies this waiter.
+ */
 export function createSharedWait(key: string, permits: number, run: RunOperation, since: number): WaitStrategy {
   const chooseMarker = ({ isShared, isWriterWaiting }: RowSnapshot, marker: WaitMarker): WaitMarker => {
     if (isShared === true) {
@@ -18,6 +22,8 @@ export function createSharedWait(key: string, permits: number, run: RunOperation
       return { ttlMs, refreshBelowMs: ttlMs / 2 };
     }
 
+    // The key is held exclusively. A writer's marker also makes the release notify this waiter, so that marker is
+    // replaced only once it is stale.
     return isWriterWaiting === true
       ? { ...marker, refreshBelowMs: Math.min(marker.refreshBelowMs, STALE_WRITER_MARKER_MS) }
       : marker;

@@ -25,7 +25,10 @@ export interface SqliteSettings {
   readonly file: string;
   readonly table: string;
   readonly synchronous: 'normal' | 'full';
-  /** Returns the engine, and is called when the file is opened. By default, an installed engine is detected. */
+  /**
+   * Returns the engine (the SQLite library that opens the file), and is called when the file is opened. By default, an
+   * installed engine is detected.
+   */
   readonly engine?: () => Awaitable<SqliteEngine>;
 }
 

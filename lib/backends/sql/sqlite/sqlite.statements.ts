@@ -38,8 +38,8 @@ export function lockTableDdl(table: string): string {
 }
 
 /**
- * Builds the lock table's statements for SQLite ≥ 3.42. docs/internals/storage-formats.md specifies the rows. SQLite rows have no
- * queue.
+ * Builds the lock table's statements for SQLite ≥ 3.42. docs/internals/storage-formats.md specifies the rows. SQLite
+ * rows have no queue, so every waiter uses the wait marker, which `table/lock-row.ts` explains.
  *
  * Each statement is its own transaction, and SQLite allows only one writer per file at a time. No other process can
  * therefore change a row between a statement's condition and its write.

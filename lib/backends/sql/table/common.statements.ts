@@ -1,3 +1,8 @@
+/*
+ * The SQL and the row parsers that all engines share: the purge of idle rows, the health checks, and the select lists
+ * with which a lock row is read. `lock-row.ts` explains the columns.
+ */
+
 import { PURGE_IDLE_MS, isSharedSql, isWriterWaitingSql, PURGE_SLICE_ROWS } from './lock-row.js';
 import type { RowStatus, SentAt, RowSnapshot } from './lock-table.js';
 import { asVital, type Columns, type SqlTag } from './statement.js';

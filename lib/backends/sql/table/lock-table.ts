@@ -1,6 +1,10 @@
 /*
  * The interface between SqlBackend and a SQL engine. SqlBackend implements retries, deadlines, waiting and fairness
  * once for all engines. Each engine provides its SQL, its clock expression, result parsing and wake-up notifications.
+ *
+ * Each key is one row. `lock-row.ts` explains its columns and the wait marker, and `queue.ts` the queue and the
+ * handoff. A "writer" is a waiter for the exclusive lock. `turns` is the number of fencing tokens that a grant
+ * reserves.
  */
 
 import type { MarkStore } from '../../../core/contract/marks.js';
@@ -47,7 +51,7 @@ export interface Dialect {
  * always judged by the database's clock.
  */
 export interface LockTable extends SharedLockTable {
-  /** The marks table, on the same connection. */
+  /** The table of small compare-and-set records, such as job records and heartbeats. It uses the same connection. */
   readonly marks: MarkStore & Pick<LockTable, 'purge'>;
   /**
    * Grants the key with `turns` fencing tokens, unless another owner holds it. A retry by the same owner gets the same
@@ -94,8 +98,8 @@ export interface LockTable extends SharedLockTable {
    */
   dequeue?(key: string, owner: string): Awaitable<boolean>;
   /**
-   * Dequeues or releases an owner that another backend has stored. Only PostgreSQL needs it, where the stored name
-   * depends on the backend.
+   * Dequeues or releases an owner that another instance of the backend has stored. Only PostgreSQL needs it, where the
+   * stored name includes the ID of the instance (see `postgres/process-channel.ts`).
    */
   abandonForeign?(key: string, owner: string, params: ReleaseParams): Awaitable<void>;
   /**

@@ -14,7 +14,10 @@ export interface Statement<P extends string = string, C extends string = string>
   readonly isVital?: boolean;
 }
 
-/** Marks a statement that leases or the health check need. It is still sent while abandoned sessions fill the pool. */
+/**
+ * Marks a statement that leases or the health check need. It is still sent when the server is stuck on so many
+ * timed-out statements that others are refused (see `pool/abandoned-sessions.ts`).
+ */
 export function asVital<P extends string, C extends string>(statement: Statement<P, C>): Statement<P, C> {
   return { ...statement, isVital: true };
 }

@@ -37,6 +37,7 @@ const MIN_REFRESH_MS = 10;
  * often, and two processes could pass a key back and forth for seconds while the others starve.
  */
 export class PollSchedule {
+  /** The hold that the latest poll saw, identified by its last token, and when a poll first saw it. */
   #hold = { last: -1n, seenAt: 0 };
   #holdsSeen = 0;
   #firstPollAt: number | undefined;

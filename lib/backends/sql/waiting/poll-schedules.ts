@@ -8,8 +8,9 @@ const KEEP_MS = 10_000;
 const MIN_WAIT_MS = 1_000;
 
 /**
- * Carries a waiter's schedule from one part of its wait to the next. Core interrupts a wait several times per lease to
- * make an attempt, and a new schedule would start again with the shortest interval.
+ * Keeps a waiter's poll intervals across the parts of its wait. The core interrupts a wait several times per lease to
+ * make an attempt, and then calls `freed()` again, which starts the next part. A new schedule for each part would start
+ * again with the shortest interval.
  */
 export class PollSchedules {
   readonly #interrupted = new ExpiringMap<PollSchedule>();
