@@ -35,7 +35,8 @@ interface Row {
 }
 
 /**
- * Stores each record in one row, which only lightweight transactions change.
+ * Connects the compare-and-swap backend, which has all the locking logic, to Cassandra. It stores each record in one
+ * row, which only lightweight transactions (conditional writes that use Paxos) change.
  *
  * - A write is reported as applied after a quorum has committed it. A quorum read therefore sees every such write, and
  *   only sees writes that Paxos has decided. Unlike a serial read, it does not compete with writes for the Paxos round,
@@ -122,7 +123,10 @@ export class CassandraAdapter implements CompareAndSwapAdapter {
     await this.#connection.close?.();
   }
 
-  /** If the read fails or finds another version, the outcome stays unknown: the write may still be on its way. */
+  /**
+   * Uses a serial read to find out whether a failed write was applied. If the read fails or finds another version, the
+   * outcome stays unknown: the write may still be on its way.
+   */
   async #resolve(id: string, version: string, cause: unknown): Promise<SwapResult> {
     const reading = this.#execute(this.#settings.statements.read, [id], this.#serialReadOptions);
     const record = await reading.then(toRecord, () => undefined);

@@ -15,7 +15,8 @@ interface Batch {
 }
 
 /**
- * Holds batches back for a short time while many requests are in flight.
+ * Holds batches (commands with the reads or writes of many keys) back for a short time while many requests are in
+ * flight. Each kind of batch has its own window.
  *
  * The server works on all its commands at once. If they piled up there during a stall, they would reach their time limit
  * together, and their retries would keep the server overloaded.
@@ -25,6 +26,7 @@ interface Batch {
  */
 export class BatchWindow {
   readonly #inFlight = new Set<Batch>();
+  /** The batches in flight that have had no reply for `#maxWaitMs`. */
   readonly #overdue = new Set<Batch>();
   /** The functions that start the waiting batches, oldest first. */
   readonly #waiting = new Set<() => void>();

@@ -13,7 +13,7 @@ import type { LockCollection } from './mongodb.source.js';
 
 /** The numbers of unanswered requests at which batching starts. */
 const THRESHOLDS = {
-  /** Admission always allows this many. */
+  /** The core always lets at least this many requests be in flight (see `core/backend/admission.ts`). */
   usual: 32,
   /** A batch with a conflict takes two round trips. That pays once single requests would queue in the driver's pool of 100. */
   conflicting: 128,
@@ -22,11 +22,15 @@ const THRESHOLDS = {
 /** Runs an operation with a timeout, and converts its errors. */
 type Run = <T>(operation: (collection: LockCollection, timeoutMs: number) => Promise<T>) => Promise<T>;
 
-/** Sends each read and swap alone or in a batch, until it is closed. */
+/**
+ * Sends each read and each swap (compare-and-swap) of the adapter, alone or in a batch. `BatchPolicy` decides whether a
+ * record may be in a batch, a `CommandBatcher` collects the requests, and a `BatchWindow` limits the batches in flight.
+ */
 export class UpdateSender {
   readonly #writer = new DurableWriter();
   readonly #policy = new BatchPolicy();
-  // Reads and conflicts need a `find`, which must not delay the other swaps.
+  // A batch with a read or a conflict needs a second command, a `find`. Such requests therefore have their own batches,
+  // and do not delay the other swaps.
   readonly #swaps = this.#createBatcher(THRESHOLDS.usual);
   readonly #reads = this.#createBatcher(THRESHOLDS.usual);
   readonly #likelyConflicts = this.#createBatcher(THRESHOLDS.conflicting);
@@ -40,7 +44,7 @@ export class UpdateSender {
     private readonly getTimeoutMs: () => number,
   ) {}
 
-  /** Behind mongos, a shard that hangs would hold up the keys of the others. */
+  /** A sharded cluster gets no batches, because a shard that hangs would hold up the keys of the others. */
   get sendsBatches(): boolean {
     return !this.#writer.mayHaveShards;
   }
