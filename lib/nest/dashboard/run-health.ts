@@ -26,10 +26,12 @@ export async function checkRun(
   const lock = listed?.holders[0] || isYoung ? listed : await locker.inspect(key, { namespace: null });
   const holder = lock?.holders[0];
 
-  // A run records its end before it releases the lock. So a run that is still in the record now has lost a free lock.
+  // The record is read after the lock. A run records its end before it releases the lock, so if the lock was free and
+  // the run is still in the record, the run has lost its lock.
   const mark = await locker.marks?.read(key);
   const { run } = parseJobRecord(key, mark?.text);
   const ageMs = Math.max(0, (mark?.now ?? startedAt) - startedAt);
+  // The run has ended or been replaced since the job was listed.
   if (run?.since !== startedAt) return { state: 'active', ageMs, unfinishedAttempts: 0 };
 
   const details = { ageMs, unfinishedAttempts: Math.max(0, run.attempt - 1) };

@@ -69,6 +69,7 @@ export function Leader(key: string, { backend = DEFAULT_BACKEND, disabled = fals
       throw new LockUsageError(`@Leader cannot be used on ${name}. It only supports instance methods.`);
     }
 
+    // Called only to validate the key.
     toStoreKey('', key);
 
     if (key.includes('<')) {
@@ -83,6 +84,7 @@ export function Leader(key: string, { backend = DEFAULT_BACKEND, disabled = fals
     });
     if (isDisabled) return;
     injectLockService(target);
+    // NestJS injects this property into each new instance, which runs the setter.
     Object.defineProperty(target, APPLICATION, { set: checkLateInstance, configurable: true });
     Inject(ModulesContainer)(target, APPLICATION);
     const definition: LeaderDefinition = { property, key, options: { label: key, ...options }, backendName: backend };

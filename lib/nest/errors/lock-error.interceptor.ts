@@ -11,8 +11,9 @@ import { toNonHttpLockError } from './non-http-error.js';
 
 /**
  * Intercepts lock errors that a handler throws. For HTTP, it logs the error and sets the response headers, regardless
- * of which filter sends the response. For other transports, it tags the error so that NonHttpErrorFilter catches it.
- * It also shows a message's Delivery when the handler and its interceptors have ended.
+ * of which filter sends the response. For other transports, it tags the error so that NonHttpErrorFilter catches it. It
+ * also tells a message's Delivery when the handler and its interceptors have ended, so that the message can be settled
+ * (see `delivery.ts`).
  */
 export class LockErrorInterceptor implements NestInterceptor {
   /**

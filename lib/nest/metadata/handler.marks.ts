@@ -1,6 +1,8 @@
-// Any package can call a method through the interceptors of NestJS. It finds its handlers by metadata, which it may keep
-// on the function, the property, the prototype or the class. So all metadata counts as a mark unless it is known to be
-// something else.
+// Lets the startup report a `@UseLock` on a class that has no handlers, where it would lock nothing.
+//
+// Any package can call a method through the interceptors of NestJS. It finds its handlers by metadata, which it may
+// keep on the function, the property, the prototype or the class. So any metadata may indicate a handler, unless it is
+// known to be something else.
 
 import { listPrototypes } from './lock.metadata.js';
 

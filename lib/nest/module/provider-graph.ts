@@ -1,6 +1,6 @@
 /*
- * Predicts which providers NestJS waits for before it creates another one. It reads metadata, because NestJS records a
- * dependency only when it gets that far.
+ * Predicts which providers NestJS waits for before it creates another one, for `options-cycle.ts` and
+ * `client-modules.ts`. It reads metadata, because NestJS records a dependency only while it resolves it.
  */
 
 import type { InjectionToken } from '@nestjs/common';

@@ -1,3 +1,6 @@
+// `@nestjs/locks` does not release a lock whose `acquire()` has thrown. But the write may have reached the backend, and
+// the key would then stay locked until its `ttl` ends. This file cancels such a grant in the background.
+
 import { isOutage, LockBackendError } from '../../core/contract/errors.js';
 import type { MarkStore } from '../../core/contract/marks.js';
 import { type Decision, type Grant, type GrantSnapshot, GrantStore } from '../../core/recipes/claims/grant-store.js';
@@ -50,8 +53,9 @@ export async function updateOrCancel<T>(
 }
 
 /**
- * Stores the grant as released if the write was applied, and also if it can still arrive, which then makes it fail. The
- * write is recognised by its text, because another call may have got the key with the same owner and token.
+ * Stores the grant as released, unless the mark has changed in another way since. That covers both cases: it undoes a
+ * write that was applied, and it makes the compare-and-set of a write that is still in transit fail. The write is
+ * recognised by its text, because another call may have got the key with the same owner and token.
  */
 async function cancel(marks: MarkStore, markKey: string, { grant, texts }: UnconfirmedWrite): Promise<void> {
   let isAffected = false;

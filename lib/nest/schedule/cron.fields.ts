@@ -1,3 +1,6 @@
+// The parsed form of a cron expression, and the search for a time that matches it. Time zones and daylight saving are
+// handled in `cron.schedule.ts`.
+
 /** The values that each field of a cron expression allows. Months start at 1, and Sunday is 0. */
 export type CronFields = Readonly<Record<CronFieldName, ReadonlySet<number>>>;
 

@@ -1,4 +1,7 @@
-/* A job that a startup hook creates may need modules that start later. Its catch-up waits for them, or it would consume the tick. */
+/*
+ * Delays the catch-up (the run of a missed tick) of a job that a startup hook creates, until the startup has ended. The
+ * job may need modules that start later. If it failed without them, its tick would not run again.
+ */
 
 import type { Locker } from '../../core/locker.js';
 

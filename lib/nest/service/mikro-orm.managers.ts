@@ -40,7 +40,10 @@ export class MikroOrmManagers {
     return work();
   }
 
-  /** Wraps one call of a locked method of `instance`, so that the transactions of its request know of it. */
+  /**
+   * Records one call of a locked method of `instance`, so that a transaction can tell whether the calls of its request
+   * overlap. `mikro-orm.calls.ts` says why that matters.
+   */
   trackCall(instance: unknown, call: RunUnderLock): RunUnderLock {
     let tracked = call;
 

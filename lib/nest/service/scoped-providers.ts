@@ -1,7 +1,10 @@
 import { type ModuleRef, ModulesContainer } from '@nestjs/core';
 import { isObject } from '../../core/util/is-object.js';
 
-/** Recognises the instances of request-scoped providers. */
+/**
+ * Recognises the instances of request-scoped providers, in which `MikroOrmManagers` looks for a request's
+ * EntityManager.
+ */
 export class ScopedProviders {
   /** By prototype. A class is examined when its first instance appears, because its module may be loaded lazily. */
   readonly #scopedClasses = new WeakMap<object, boolean>();

@@ -7,7 +7,10 @@ interface Delay {
   readonly cause: string;
 }
 
-/** Finds the longest delay of a test: a pause of this process, or a slow reply from the backend. */
+/**
+ * Finds the longest delay of a test: a pause of this process, or a slow reply from the backend. After a long one,
+ * `RuleContext` reports a failed test as inconclusive, because a correct backend could have failed too.
+ */
 export class DelayMonitor {
   #longest: Delay = { ms: 0, cause: '' };
   /** The time for which the test has blocked the event loop on purpose. */

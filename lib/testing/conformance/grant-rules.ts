@@ -5,6 +5,7 @@ import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { isBusy, type LockBackend } from '../../core/contract/backend.js';
 import { ROUNDING_MS, type Rules, type RuleContext, tokenAfter } from './rule-context.js';
 
+/** The rules for `acquire()`: when a backend grants a key, and when it returns busy. */
 export const grantRules: Rules = {
   'grants a free key': async (context) => {
     const hold = await context.expectGrant(context.clientA);

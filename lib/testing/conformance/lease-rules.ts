@@ -5,6 +5,10 @@ import { ROUNDING_MS, type Rules } from './rule-context.js';
 /** How long a reply is left unread: much longer than a round trip, but shorter than half a lease. */
 const REPLY_DELAY_MS = 60;
 
+/**
+ * The rules for expiry and renewal. A hold's `deadline` is the time until which its holder may rely on it, so it must
+ * come before the expiry in the backend.
+ */
 export const leaseRules: Rules = {
   'an expired key is free for others, and its former holder cannot renew or release it': async (context) => {
     const lost = await context.createExpiredHold(context.clientA);

@@ -19,6 +19,7 @@ function withMarks(check: Check): Rules[string] {
 /** The allowed difference between the clocks of the test and the backend. */
 const MAX_CLOCK_SKEW_MS = 60_000;
 
+/** The rules for marks: small texts that a backend stores by key, and replaces with compare-and-set. */
 export const markRules: Rules = {
   'reading a new key returns no mark and the current time of the backend': withMarks(async ({ key }, marksA) => {
     const before = await marksA.read(key);

@@ -2,6 +2,10 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { ROUNDING_MS, type Rules } from './rule-context.js';
 
+/**
+ * The rules for `release()`, and for `abandon()`, which frees a key by its owner ID without a hold. `keepMs` keeps the
+ * key locked for that long after the release.
+ */
 export const releaseRules: Rules = {
   'a release frees the key immediately': async (context) => {
     for (const [from, to] of [

@@ -1,3 +1,7 @@
+// The helpers for the conformance tests in the `*-rules.ts` files, each of which checks one rule of the `LockBackend`
+// contract. A "hold" is the backend's grant of a key. It has a block of `count` fencing tokens that starts at `first`.
+// A request asks for `turns` tokens, and a release reports how many were `used`.
+
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';

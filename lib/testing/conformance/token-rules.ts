@@ -2,6 +2,10 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { ROUNDING_MS, type Rules, tokenAfter } from './rule-context.js';
 
+/**
+ * The rules for fencing tokens. A grant (a "hold") has a block of `count` tokens that starts at `first`. A request asks
+ * for `turns` tokens, and a release reports how many were `used`.
+ */
 export const tokenRules: Rules = {
   'a hold has at least one token, and no more than were requested': async (context) => {
     const { maxTurns } = context.clientA;
@@ -77,6 +81,7 @@ export const tokenRules: Rules = {
       first ??= hold.first;
       const elapsedMs = performance.now() - start;
       await hold.release({ used: 1 });
+      // Unless a backend has its own counter, its tokens follow its clock in µs.
       const ahead = Number(hold.first - first) - elapsedMs * 1000;
       // Allow one token for each earlier hold, plus the rounding error of a clock with millisecond resolution.
       assert.ok(

@@ -16,7 +16,9 @@ const ROLES: Readonly<Record<Role, { readonly subject: string; readonly advice: 
   },
 };
 
-/** Jobs, leaders and `once()` outwait any holder, so a test would hang on a key that it has marked as busy. */
+/**
+ * Warns when a test may hang: jobs, leaders and `once()` wait without a limit for a key that the test has made busy.
+ */
 export class EndlessWaits {
   readonly #messages = new Set<string>();
 

@@ -12,7 +12,10 @@ export class FakeKeys {
   readonly losing: KeySet;
   readonly #normalize: (key: string) => string;
 
-  /** @param ignoresIdCase whether a simulation covers every spelling of an ID. A lock converts it, and a job does not */
+  /**
+   * @param ignoresIdCase whether a simulation covers every spelling of a UUID or an ObjectId. A lock converts such an
+   *   ID to lower case, and a job does not
+   */
   constructor(ignoresIdCase: boolean) {
     this.#normalize = ignoresIdCase ? lowerCaseIds : (key) => key;
     this.busy = new KeySet(this.#normalize);

@@ -20,6 +20,7 @@ export interface Action {
   send(reason: string, isOptionSet: boolean): Promise<HTMLElement>;
 }
 
+/** The modal dialog in which the user confirms an action, and then sees its outcome. */
 export class ActionDialog {
   readonly #dialog = getElement('action', HTMLDialogElement);
   readonly #fields = getElement('action-fields', HTMLElement);

@@ -1,3 +1,5 @@
+// The page's requests to `dashboard.controller.ts`, and the types of the responses.
+
 import type {
   ClaimsResponse,
   DashboardState,

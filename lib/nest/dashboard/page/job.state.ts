@@ -77,7 +77,10 @@ function getActiveRunState(job: Job, { ageMs, unfinishedAttempts }: NonNullable<
   return { label: 'Retrying', tone: 'warning', explanation };
 }
 
-/** A start moves the next tick beyond its own, unless an earlier run has outlasted `maxHold` and has not ended. */
+/**
+ * Whether an earlier run has outlasted `maxHold` and has not ended. Only then is the job's next tick not later than the
+ * tick of the current run.
+ */
 function followsLateRun({ running, nextDue }: Job): boolean {
   return running?.tick !== undefined && nextDue !== undefined && Date.parse(nextDue) <= Date.parse(running.tick);
 }

@@ -9,7 +9,10 @@ export function findDeadlockedKeys({ chains }: State): Set<string | undefined> {
   return new Set(cycles.flatMap(({ links }) => links.map(({ key }) => key)));
 }
 
-/** Waiters alone are normal on a busy system, so they rank below a holder that is stuck. */
+/**
+ * Returns the position of the first condition that applies, so a lower rank is more urgent. Waiters alone are normal on
+ * a busy system, so they rank below a holder that is stuck.
+ */
 function rankLock(
   { key, waiting, holders }: Lock,
   deadlockedKeys: ReadonlySet<string | undefined>,
@@ -37,6 +40,7 @@ export function sortState(state: State): State {
   const jobs = state.jobs.toSorted((a, b) => rankJob(a) - rankJob(b) || compare(a.key, b.key));
   const chains = state.chains
     .map(({ links, isCycle }) => {
+      // A cycle has no natural first link, so it always starts at its smallest key.
       const start = isCycle ? links.indexOf(links.reduce((a, b) => (compare(a.key, b.key) > 0 ? b : a))) : 0;
       return { isCycle, links: [...links.slice(start), ...links.slice(0, start)] };
     })

@@ -1,4 +1,7 @@
-/* A revocation names the grant that the user saw, even if the key has passed on since. */
+/*
+ * The contents of the dialogs that revoke a lease or a claim. A revocation names the grant that the user saw, so it
+ * cannot hit a later holder of the key.
+ */
 
 import type { RevokeResponse } from '../dashboard.messages.js';
 import type { Action } from './action.dialog.js';

@@ -1,3 +1,6 @@
+// Builds the main part of the page from one response of the server: the summary, and a section each for claims,
+// blocking chains, locks, jobs and leaders. A "gap" is a reason why the list of locks may be incomplete.
+
 import type { State } from './api.js';
 import { chainDiagram } from './chains.view.js';
 import type { ClaimSearch } from './claim.search.js';

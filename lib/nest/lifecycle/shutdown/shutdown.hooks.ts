@@ -1,3 +1,7 @@
+// The lifecycle hooks that run the first and the last steps of `shutdown.sequence.ts`. They belong to the modules at
+// the two ends of NestJS's order: BackgroundTasksModule (`nearest`) and ApplicationLocksModule (`farthest`). NestJS 10
+// shuts modules down in the opposite order from later versions, so there the two swap their hooks.
+
 import type { BeforeApplicationShutdown, OnApplicationShutdown, OnModuleDestroy, Provider } from '@nestjs/common';
 import { openErrorLog } from '../../errors/lock-error.log.js';
 import { ApplicationLocks } from '../application-locks.js';
@@ -30,7 +34,10 @@ class LastShutdownHooks implements OnApplicationShutdown {
   }
 }
 
-/** On NestJS 10, LockModules precede the application's hooks, which may need their full `wait`. So this limits the waits. */
+/**
+ * Only for NestJS 10. There, the hook of a LockModule runs before those of the application, which may need their full
+ * `wait`. So this last hook limits the waits in its place.
+ */
 class LastShutdownHooksWithWaitLimit extends LastShutdownHooks implements BeforeApplicationShutdown {
   beforeApplicationShutdown(): void {
     this.locks.shutdown.limitWaits();
@@ -49,14 +56,20 @@ class WithoutHooks {
   constructor(protected readonly locks: ApplicationLocks) {}
 }
 
-/** NestJS calls the hook of a module class last, which would leave a leader less time to react before the next module. */
+/**
+ * Puts the hooks on a provider. NestJS calls the hook of a module class after those of its providers, which would leave
+ * a leader less time to stop before the next module shuts down.
+ */
 function asProvider(Hooks: HooksClass): ModuleHooks {
   // A factory, because NestJS 10 refuses a module whose base class has `@Injectable()`.
   const useFactory = (locks: ApplicationLocks): object => new Hooks(locks);
   return { BaseClass: WithoutHooks, providers: [{ provide: Hooks, useFactory, inject: [ApplicationLocks] }] };
 }
 
-/** NestJS 10 discards a module's providers when a lazily loaded module imports it, even if that load then fails. */
+/**
+ * Puts the hooks on the module class, because NestJS 10 discards a module's providers when a lazily loaded module
+ * imports it, even if that load then fails.
+ */
 function asBaseClass(BaseClass: HooksClass): ModuleHooks {
   return { BaseClass, providers: [] };
 }

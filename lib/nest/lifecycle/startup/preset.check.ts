@@ -22,6 +22,7 @@ export function checkPreset(
   if (!preset || !lockers.every((locker) => locker !== undefined)) return;
   const withPreset = lockers.filter((locker) => findPreset(locker, preset.name));
   if (withPreset.length === 0) throw createUnknownPresetError(preset.name, name, lockers);
+  // An event handler drops its event when `wait` runs out, which the author of a shared preset may not intend.
   const takesWait = !rule.job && withPreset.some((locker) => preset.getTimes(locker).wait !== undefined);
   if (takesWait && handlesEvents(method, property, prototype.constructor)) warnings.addPresetWait(name, preset.name);
 }

@@ -1,3 +1,6 @@
+// Startup checks of a microservice's server. The tracking of Kafka and RabbitMQ messages (in the folder `messages`)
+// patches members of the server that are not public API, so a new version of NestJS may lack them.
+
 import { logWarning } from '../../service/log-warning.js';
 import { warnAboutMissingInternal } from '../missing-internal.js';
 
