@@ -1,3 +1,6 @@
+// Turns a database error of the fencing check into an error that says how to fix it, such as by creating the fence
+// table. The startup check of that table gives the same advice.
+
 import { isLockError, LockBackendError, type LockErrorContext } from '../../core/contract/errors.js';
 import { type Diagnosis, type DriverError, unwrapDriverError } from '../../sql-common/diagnosis.js';
 import type { SqlEngine } from '../../sql-common/engine.js';

@@ -1,3 +1,7 @@
+// The statements of `guard()`, `resetFence()` and the fencing check on SQLite. They answer only through the number of
+// affected rows, which is all that an `execute` function returns. Fenced transactions on SQL servers use
+// fence.upsert.ts instead.
+
 import { parseEngineName } from '../../sql-common/engine.js';
 import { type FenceOptions, quoteFenceTable } from './fence.options.js';
 import type { FencingToken } from './fencing-token.js';

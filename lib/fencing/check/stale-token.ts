@@ -3,7 +3,7 @@ import { searchScopes } from '../../core/lease/lease-scope.js';
 import { findByKey } from '../../core/lease/lease-set.js';
 import type { FencingToken } from './fencing-token.js';
 
-/** Returns the error for a stale token. If that is the calling holder's own, its lease learns of the refusal. */
+/** Returns the error for a stale token. If the calling code holds a lease with that token, the lease records it. */
 export function rejectStaleToken({ storeKey, backend, token }: FencingToken): StaleTokenError {
   const error = new StaleTokenError({ key: storeKey, backend });
   const own = searchScopes(({ leases }) => {

@@ -1,7 +1,13 @@
+// Lets `guard()` detect that it runs outside a transaction, where its check protects nothing. It has only the
+// application's `execute` function, so each answer is a row count or an error.
+
 import type { FenceExecutor } from './executor.js';
 import type { Statement } from './statement.js';
 
-/** Repeats a successful `raise`. It affects no row outside a transaction, where each statement starts without an ID. */
+/**
+ * Returns a copy of the successful statement `raise` that affects its row only inside a transaction. There, the first
+ * write has assigned a transaction ID. Outside one, each statement starts without an ID.
+ */
 export function createPostgresProbe(raise: Statement): Statement {
   return { ...raise, sql: `${raise.sql} AND txid_current_if_assigned() IS NOT NULL` };
 }

@@ -1,3 +1,5 @@
+// Reads what a fenced transaction needs from its lease or lease set: the tokens, the timeout and the context of errors.
+
 import type { BatchMember } from '../../core/contract/batch-member.js';
 import type { InternalLease } from '../../core/lease/internal-lease.js';
 import type { LockErrorContext } from '../../core/contract/errors.js';
@@ -6,7 +8,7 @@ import type { LeaseSet } from '../../core/lease/lease-set.js';
 import type { FencingToken } from '../check/fencing-token.js';
 import { toFencingTokens } from '../check/to-fencing-tokens.js';
 
-/** Returns the tokens to check, followed by those of the tick. */
+/** Returns the tokens to check: those of the leases, and then those that let a job's `tick` commit only once. */
 export function listFences(lease: Lease | LeaseSet, tick: Date | undefined): FencingToken[] {
   return toFencingTokens(lease, tick, toLeaseArray(lease)[0]?.storeKey);
 }

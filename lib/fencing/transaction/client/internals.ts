@@ -1,3 +1,7 @@
+// Checks that the private members of another library, on which fenced transactions rely, still exist in the installed
+// version. A missing one becomes a "finding": a problem that is recorded for the client, and that `strict` refuses in
+// each of its transactions.
+
 import { ContextSlot } from '../../../core/async-context/context-slot.js';
 import { getFindings, type StrictMode } from '../../../core/diagnostics/strict-mode.js';
 import { warnOnce } from '../../../core/warnings/warn.js';

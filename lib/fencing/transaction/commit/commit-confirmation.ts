@@ -7,7 +7,7 @@ import type { RaisedFences } from '../dialect/dialects.js';
 import { getErrorContext, getTimeoutMs } from '../transaction-leases.js';
 
 /**
- * Asks the server whether a transaction has committed. After a failure, it keeps asking for one lease length.
+ * Asks the server whether a transaction has committed. If that query fails, it is repeated for one lease length.
  *
  * @throws LockBackendError if there is no answer
  */

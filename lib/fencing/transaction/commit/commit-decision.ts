@@ -1,5 +1,7 @@
 /*
- * Decides whether a fenced transaction needs the open check, and whether it has committed.
+ * Decides whether a fenced transaction needs the open check, and whether it has committed. The "open check" is a
+ * statement after the callback that shows whether the transaction is still open. The "monitor" watches the statements
+ * on the transaction's connection (statement.monitor.ts).
  *
  * COMMIT also succeeds in a transaction that the server has already rolled back, and most clients do not report that. The
  * open check runs before it, but a query that the callback did not await can still fail between the two.

@@ -4,7 +4,8 @@ import { hasMethods, type Methods } from '../client/transaction-client.js';
 import { isClosedConnection } from '../transaction.errors.js';
 
 /**
- * Keeps a read-only session of MySQL or MariaDB out of the pool, or warns if that is not possible.
+ * Closes a connection to MySQL or MariaDB whose session settings could not be restored, or warns if that is not
+ * possible. The pool would otherwise reuse a session that is still read-only (see mysql.session.ts).
  *
  * @param connection The result of the adapter's `findConnection`.
  * @param error Why the session could not be restored.

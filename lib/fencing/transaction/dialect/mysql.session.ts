@@ -1,6 +1,7 @@
 /*
- * The session settings of a fenced transaction on MySQL or MariaDB. Besides the timeouts, they guard against a deadlock:
- * the server rolls the transaction back, and would then commit each further statement by itself, without a fencing check.
+ * The session settings of a fenced transaction on MySQL or MariaDB. They set the timeouts, and keep writes from
+ * escaping after a deadlock: the server rolls the transaction back, and would then commit each further statement by
+ * itself, without a fencing check.
  *
  *   START TRANSACTION
  *   SET <timeouts>, autocommit = 0, transaction_read_only = 1    `apply`. Only later transactions are read-only.

@@ -1,12 +1,13 @@
 /*
- * A method with `batch` runs again after a rollback. Whatever its code had committed in a second transaction would then
- * be stored once per repeat. There are two checks against that:
+ * A method with `batch` serves several calls in one "run", which is one transaction, and runs again after a rollback.
+ * Whatever its code had committed in a second transaction would then be stored once per repeat. There are two checks
+ * against that:
  *
  * - The strict one is for code that is about to begin an independent transaction. The run must have committed.
  * - The lenient one is for work that can belong to an open run, such as a call that may join it. It refuses only once
  *   the run has failed and stopped waiting, because the work would then get a transaction of its own.
  *
- * Each takes the innermost unit of work around the calling code, if there is one.
+ * Each takes the innermost unit of work (the attempt of a fenced transaction) around the calling code, if any.
  *
  * In a run, a method with `transaction` on another database is therefore refused, and so is `plainTransaction()`. A
  * `fencedTransaction()` on another database may commit only under the run's own lease. If the run then fails, nothing

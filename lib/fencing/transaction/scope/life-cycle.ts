@@ -1,5 +1,6 @@
 /*
- * The states of a unit of work, which is one attempt of a fenced transaction. docs/internals/architecture.md draws them.
+ * The states of a unit of work, which is one attempt of a fenced transaction. docs/internals/architecture.md draws
+ * them. A "part" is a joined method, a nested transaction or an ORM call such as `save()` (see parts.ts).
  *
  * COMMIT and ROLLBACK wait for the joined methods, and for TypeORM's `save()`, `remove()`, `softRemove()` and
  * `recover()`. Queued methods do not start after a failure, and a joined method that ROLLBACK has waited for throws

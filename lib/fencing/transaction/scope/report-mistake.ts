@@ -1,3 +1,6 @@
+// Reports an unsafe use of a fenced transaction, such as a write that goes around it. If `strict` or `batch` refuses
+// the mistake, the report throws, and the transaction cannot commit. Otherwise the mistake causes a warning.
+
 import { LockUsageError } from '../../../core/contract/errors.js';
 import type { StrictMode } from '../../../core/diagnostics/strict-mode.js';
 import { type WarningId, WARNINGS } from '../../../core/warnings/warning-catalogue.js';
@@ -19,7 +22,10 @@ export function reportMistake(unit: Unit, id: WarningId, problem: string): void 
   unit.warn(id, problem);
 }
 
-/** Like {@link reportMistake}, for a mistake that a repeat does not make worse. `strict` can allow it with `batch` too. */
+/**
+ * Like {@link reportMistake}, but `strict` decides even in a method with `batch`. Use it for a mistake that gets no
+ * worse if the method runs again.
+ */
 export function reportUnlessAllowed(unit: Unit, id: WarningId, problem: string): void {
   refuseUnlessAllowed(unit, id, describe(unit, problem));
   unit.warn(id, problem);

@@ -1,3 +1,7 @@
+// Keeps the transactions around the calling code in the async context, for `currentTransaction()` and for the checks
+// against nesting. Each transaction remembers its `caller`: an identity that all code which it starts shares, except in
+// `detached()`.
+
 import { toRolledBackError } from '../../../core/call/call-outcome.js';
 import { isInsideReentrantCall } from '../../../core/lease/joinable-lease.js';
 import { getLeaseScope, type LeaseScope, listLeases, listScopes } from '../../../core/lease/lease-scope.js';
@@ -58,7 +62,10 @@ export class TransactionScope<Client, Tx> implements TransactionOrigin {
   }
 }
 
-/** Of the ended transactions in a list, keeps only the latest on each client, which that client may still report. */
+/**
+ * Shortens the list at `head`. Of the ended transactions, it keeps only the innermost one on each client, because that
+ * client may still report it as open.
+ */
 function dropEnded<Client, Tx>(head: TransactionScope<Client, Tx>): void {
   const endedOn = new Set<Client>();
 
@@ -76,8 +83,10 @@ function dropEnded<Client, Tx>(head: TransactionScope<Client, Tx>): void {
 export function isInherited({ leases, caller }: TransactionOrigin): boolean {
   if (caller !== getCaller()) return true;
   if (!leases || !getLeaseScope()) return false;
+  // Code that has reentered one of the transaction's leases, or still holds them itself, is its own code.
   if (listLeases(leases).some(isInsideReentrantCall)) return false;
   for (let held = getLeaseScope(); held; held = held.outer) if (held === leases) return false;
+  // What remains is a handler, if it has inherited those leases.
   return listScopes().includes(leases);
 }
 

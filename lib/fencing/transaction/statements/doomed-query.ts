@@ -1,4 +1,6 @@
 /*
+ * Handles the error of a "doomed" query: one that fails because its transaction had already failed or ended.
+ *
  *     } catch {
  *       void this.audit.log('duplicate'); // The server rejects its write, because the first error has aborted the transaction.
  *       throw new ConflictException();
@@ -30,7 +32,10 @@ export function toQueryError(error: unknown): unknown {
   return getFields(error)['code'] === IN_FAILED_TRANSACTION ? toDoomedQueryError(error) : error;
 }
 
-/** Returns an equal error for a later query. The call may fail with the original, which must end a script. */
+/**
+ * Returns a copy of `error` for a doomed query. The whole call may fail with the original, so the original must still
+ * end the process if nobody handles it.
+ */
 export function copyError(error: Error): Error {
   const copy = Object.setPrototypeOf(new Error(error.message), Object.getPrototypeOf(error) as object) as Error;
   return Object.assign(copy, error);
