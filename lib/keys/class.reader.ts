@@ -1,3 +1,6 @@
+// Reads a method's parameter names from the source text of its class. argument.resolver.ts needs this if another
+// decorator has replaced the method with a wrapper, whose own source has other parameters.
+
 import { type Parameter, readParameterList, readParameters } from './parameter.reader.js';
 import type { Token } from './source.tokenizer.js';
 

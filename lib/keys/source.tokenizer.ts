@@ -1,3 +1,6 @@
+// A key template such as `order:<id>` names a parameter, and only the source text of a method has those names. This
+// file turns that text into the tokens that parameter.reader.ts and class.reader.ts read.
+
 import { tokenizer, type TokenType, tokTypes } from 'acorn';
 
 /**

@@ -1,5 +1,6 @@
 // A parameter that is declared as a number receives a string if no pipe converts it. `'7'` gives the same key as 7, but
-// `'07'` gives another one, and a database finds the same row by it.
+// `'07'` gives another one, although a database finds the same row by it. Two calls could then change one row under
+// different locks. This file detects such a value.
 
 import type { KeyProblem } from '../core/keys/key-problem.js';
 import type { ResolvedPlaceholder } from './argument.resolver.js';
