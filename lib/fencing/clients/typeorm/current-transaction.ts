@@ -1,3 +1,6 @@
+// Keeps the TypeORM transactions of `fencedTransaction()` and `plainTransaction()` in the async context. Code has
+// "another caller" than a transaction if it runs in `detached()`, or in an event handler that nobody waits for.
+
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { LockUsageError } from '../../../core/contract/errors.js';
 import type { Lease } from '../../../core/lease/lease.js';

@@ -1,3 +1,6 @@
+// After a deadlock, MySQL and MariaDB roll the transaction back, and then commit each further statement by itself. This
+// file keeps the remaining statements of a TypeORM transaction from reaching the server.
+
 import { EventEmitter } from 'node:events';
 import { intercept, type Method } from '../../../core/util/intercept.js';
 import { getSql } from '../../transaction/statements/transaction-control.js';
@@ -19,7 +22,7 @@ function getErrno(error: unknown): unknown {
   return (Object(error) as { readonly errno?: unknown }).errno;
 }
 
-/** An error reply has no status flags, so this sends an empty statement. If that fails, the answer is no. */
+/** Asks with an empty statement, because an error reply has no status flags. Resolves to `false` if that fails too. */
 function isInTransaction(send: Method): Promise<boolean> {
   return new Promise((resolve) => {
     send('DO 0', (_error: unknown, { serverStatus = 0 } = {}) =>

@@ -111,7 +111,8 @@ function selectMatchingRows<E extends ObjectLiteral>(
   entity: EntityTarget<E>,
   where: FindOptionsWhere<E>,
 ): SelectQueryBuilder<E> {
-  // TypeORM refuses a locking read unless the runner reports a transaction.
+  // TypeORM refuses a locking read unless the runner reports a transaction, which a joined runner may not do. The flag
+  // is therefore set on a view, which leaves the runner itself unchanged.
   const reader = JoinedRunner.is(runner)
     ? Object.assign(
         createView(runner, () => undefined),

@@ -12,7 +12,10 @@ export function checkCacheInternals(source: DataSource): void {
   if (source.options.cache) checkInternals('TypeORM', source, CACHE_METHODS, consequence);
 }
 
-/** A cached result is older than the lock, and a result from inside a transaction may be rolled back. */
+/**
+ * Keeps fenced transactions from using TypeORM's query cache. A cached result may be older than the lock, and a result
+ * from inside a transaction may be rolled back.
+ */
 export function bypassQueryCache(source: DataSource): void {
   const cache = source.queryResultCache;
   if (!cache) return;

@@ -5,8 +5,9 @@ import { getDataSource } from './data-source.js';
 import { QueryMonitor } from './query.monitor.js';
 
 /**
- * TypeORM binds Active Record classes to the DataSource that was initialised last. On the dedicated one, the queries of
- * all callers would run in whichever transaction is open.
+ * Call this before the second DataSource for SQLite's transactions is initialised (see sqlite.connection.ts). TypeORM
+ * binds Active Record classes to the DataSource that was initialised last. On the second one, the queries of all
+ * callers would run in whichever transaction is open.
  *
  * @returns a function that restores the current bindings
  */

@@ -1,3 +1,6 @@
+// A nested transaction in a fenced one is a savepoint, which has no isolation level of its own. With these functions,
+// joined.transaction.ts checks that the fenced transaction has at least the level that the nested one asks for.
+
 import type { QueryRunner } from 'typeorm';
 import type { SqlEngine } from '../../../../sql-common/engine.js';
 import { getDataSource } from '../data-source.js';

@@ -3,8 +3,8 @@ import { createLateQueryError } from '../../../transaction/transaction.errors.js
 import type { OpenTransaction } from '../transaction.js';
 
 /**
- * Sends a statement without effects on the driver's connection, of pg or mysql2. Through a query runner, it would fail a
- * transaction in which another runner has a savepoint or a stream open.
+ * Sends the `SELECT 1` of keep-alive.ts straight to the connection of pg or mysql2. Through a query runner, that
+ * statement would fail a transaction in which another runner has a savepoint or a stream open.
  */
 export async function sendDirectly({ monitor, connection, postgres }: OpenTransaction, sql: string): Promise<unknown> {
   if (monitor.runner.isReleased) throw createLateQueryError();
