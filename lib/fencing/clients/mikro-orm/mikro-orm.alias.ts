@@ -1,5 +1,7 @@
-// An alias is a transaction's object for a row of which the request has its own, the original. The method may have
-// returned the alias, so it forwards to the original, and a change to either one is flushed once.
+// A fenced transaction starts with an empty identity map, so it can load a second object for a row that the request's
+// EntityManager already has. After COMMIT, the request's object is the "original", and the transaction's is its "alias"
+// (see mikro-orm.merge.ts). The method may have returned the alias, so the alias forwards to the original, and a change
+// to either one is flushed once.
 
 import { addInterceptor, type Method } from '../../../core/util/intercept.js';
 import { createView } from '../../transaction/client/create-view.js';

@@ -1,5 +1,6 @@
-// MikroORM groups the change sets of a flush by operation and entity type, whatever their order. It runs the before
-// hooks of a whole group, then its statements, and then its after hooks.
+// Lets mikro-orm.branches.ts do its work once after each group of a flush. MikroORM groups the change sets (the pending
+// writes of entities) by operation and entity type, whatever their order. It runs the before hooks of a whole group,
+// then its statements, and then its after hooks.
 
 import { getState } from './mikro-orm.entity.js';
 import type { ChangeSet } from './mikro-orm.unit-of-work.js';

@@ -20,6 +20,7 @@ export function inspectMikroOrm(client: object): void {
   );
 }
 
+/** Recognises the versions of MikroORM 7 that do not listen for the errors of their pooled connections. */
 function isMikroOrmWithoutListener(client: object): boolean {
   const connection = (client as Methods<'getDriver', Methods<'getConnection', unknown>>).getDriver().getConnection();
   return hasMethods(connection, 'createKyselyDialect', 'mapOptions') && !hasMethods(connection, 'handlePoolErrors');

@@ -1,4 +1,6 @@
 /*
+ * Detects an entity or a link that one branch of a `Promise.all()` creates or removes too late for a running flush:
+ *
  *     await Promise.all(ids.map(async (id) => {
  *       await this.sell(id); // A joined method.
  *       const { amount } = await em.findOneOrFail(Price, id); // May flush first.

@@ -1,5 +1,6 @@
-// MikroORM has no method that lists the filters of a manager or their parameters. This file therefore notes the managers
-// on which the application has set one, and their forks.
+// A method with `batch` runs without the filters, schema and session context of its caller's EntityManager, so a call
+// from a manager that has its own is refused. MikroORM has no method that lists the filters of a manager or their
+// parameters. This file therefore notes the managers on which the application has set one, and their forks.
 
 import { isDeepStrictEqual } from 'node:util';
 import { intercept } from '../../../core/util/intercept.js';

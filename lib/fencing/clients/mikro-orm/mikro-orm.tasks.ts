@@ -1,5 +1,5 @@
-// Handles the queries of a task that a failed call has not awaited. A later query is refused,
-// which must not end the process.
+// A task that a fenced transaction has not awaited may query after the transaction has ended. That query is refused.
+// This file keeps the error from ending the process if nobody handles it (see task-refusals.ts).
 
 import { findWarningError } from '../../../core/unhandled-errors/rejection-listener.js';
 import { LockUsageError } from '../../../core/contract/errors.js';
@@ -14,7 +14,7 @@ import { watchLateQuery } from '../late-query.js';
 /** The message of Knex, which MikroORM 6 uses. */
 const LATE_QUERY = /Transaction query already complete/;
 
-/** The changes stay, because a task can outlive its transaction. */
+/** The interceptors are never removed, because a task can outlive its transaction. */
 export function watchTasks(driver: Methods<'getConnection', object>): void {
   const connection = driver.getConnection('write');
   intercept(driver, 'convertException', keepRefusal);
@@ -22,7 +22,7 @@ export function watchTasks(driver: Methods<'getConnection', object>): void {
   intercept(connection, 'transactional', watchSavepoint);
 }
 
-/** MikroORM would replace a refusal with a copy, which no longer counts as one. */
+/** MikroORM would replace our error with a copy, which would end the process if nobody handled it. */
 function keepRefusal(args: unknown[], convert: Method): unknown {
   const [error] = args;
   // The application expects MikroORM's own class for an error of the server.
