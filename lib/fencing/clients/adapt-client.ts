@@ -1,4 +1,5 @@
-// A hand-written client may wrap any library, so every client gets the hooks that recognise their library by themselves.
+// Completes the adapter of an SQL client (see client-adapter.ts). A hand-written `TransactionClient` may wrap any
+// library, so every client also gets the hooks that recognise their library by themselves, such as Prisma's watchdog.
 
 import type { ClientError } from '../check/fence.diagnosis.js';
 import { getFields } from '../check/result-rows.js';

@@ -21,7 +21,10 @@ type Session = Methods<'prepareQuery', PreparedQuery> & { readonly client: objec
 
 const CONSEQUENCE = 'a write outside the transaction is not refused';
 
-/** The session of the database, for the driver's pool and for each of its transactions that is not fenced. */
+/**
+ * Maps the driver's object for the pool, and for each transaction that is not fenced, to the database's session. That
+ * session is the "source" by which outside-write.check.ts finds the fenced transaction.
+ */
 const sources = new WeakMap<object, Session>();
 
 const getSession = (db: unknown): Session => (db as { session: Session }).session;
@@ -60,6 +63,7 @@ function watchSession(session: Session): void {
 }
 
 function checkQuery(args: unknown[], execute: Method, self: unknown): unknown {
+  // Only the code of a transaction has a caller, so all other queries pass unchecked.
   return getCaller() ? executeChecked(self as PreparedQuery, () => execute(...args)) : execute(...args);
 }
 

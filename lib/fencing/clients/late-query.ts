@@ -1,7 +1,7 @@
 /*
- * If a transaction has ended, some clients refuse its queries themselves, before this package sees them.
- * Like our own refusals, their
- * error must not end the process if it belongs to a task that nobody awaits. The task gets the error unchanged.
+ * If a transaction has ended, some clients refuse its queries themselves, before this package sees them. Like our own
+ * refusals, their error must not end the process if it belongs to a task that nobody awaits. The task gets the error
+ * unchanged.
  */
 
 import { tolerateTaskError } from '../../core/unhandled-errors/task-refusals.js';
@@ -29,7 +29,7 @@ export async function watchLateQuery(reply: unknown, refusal: RegExp): Promise<u
 
 /** Like {@link watchLateQuery}, for a client whose reply cannot be replaced. */
 export function tolerateLateQuery(unit: UnitOfWork | undefined, error: unknown, refusal: RegExp): void {
-  // While the transaction accepts parts, it has not ended, so the error has another cause.
+  // `acceptsParts` means that the callback or its joined work is still running, so the error has another cause.
   if (!unit || unit.acceptsParts || !(error instanceof Error)) return;
   const isRefused = refusal.test(error.message) || error.message.includes(READ_ONLY);
   if (isRefused) tolerateTaskError(unit, error, EXPLANATION);

@@ -1,4 +1,5 @@
-// The driver `postgres`, behind Drizzle, Kysely or a hand-written client.
+// Recognises the driver `postgres` behind Drizzle, Kysely or a hand-written client, and shows the statements of its
+// transactions to their monitor (statement.monitor.ts).
 
 import { warn } from '../../core/warnings/warn.js';
 import { addInterceptor, type Method } from '../../core/util/intercept.js';

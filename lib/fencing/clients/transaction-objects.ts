@@ -1,6 +1,7 @@
 /*
  * Most database clients keep no transaction in the async context, so an application passes the transaction's object to the
- * code that needs it. This file recognizes such objects by their shape, without importing a client.
+ * code that needs it. This file recognizes such objects by their shape, without importing a client. publisher.ts looks
+ * for them in the arguments of `emitAsync()`, to tell whether the event's publisher has a transaction open.
  */
 
 import { ignoreErrors } from '../../core/util/ignore-errors.js';

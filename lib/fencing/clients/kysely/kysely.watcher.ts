@@ -32,7 +32,10 @@ export function guardKysely(db: unknown, monitor: StatementMonitor, advice: stri
   guardSource(monitor, executor.adapter, advice);
 }
 
-/** The executors of transactions have a class of their own. */
+/**
+ * Keeps Kysely's refusal of a query after the transaction's end from ending the process (see late-query.ts). The
+ * executors of transactions have a class of their own, so this patches another prototype than {@link guardKysely}.
+ */
 export function watchLateQueries(tx: object): void {
   const executor = (tx as Partial<Methods<'getExecutor', object>>).getExecutor?.();
   if (!executor) return;
@@ -58,7 +61,7 @@ function watchConnection(adapter: object, connection: object): void {
   if (watchedConnections.has(connection) || isFencedConnection(connection)) return;
   watchedConnections.add(connection);
 
-  // Kysely calls both methods inside async functions.
+  // A throw rejects the query, because Kysely calls both methods inside async functions.
   for (const name of ['executeQuery', 'streamQuery']) {
     addInterceptor(connection, name, (args, send) => {
       checkOutsideWrite(adapter, connection, args[0]);

@@ -1,5 +1,6 @@
-// Shows the driver's operations to the fenced transaction whose code sends them. Mongoose sends all of its own through
-// these methods. The driver creates a new object for each `db.collection()`, so its classes are intercepted.
+// Intercepts the operations of the MongoDB driver, so that a fenced transaction can refuse a write without its session
+// (outside-writes.ts), and wait for the operations that have it (late-operations.ts). Mongoose sends all of its own
+// through these methods. The driver creates a new object for each `db.collection()`, so its classes are intercepted.
 
 import type { Db } from 'mongodb';
 import { addInterceptor, type Method } from '../../../core/util/intercept.js';

@@ -1,5 +1,7 @@
-// The driver accepts a session's operations until the session ends. One that the callback did not await could therefore
-// run after an abort, outside any transaction, or in the transaction of the callback's next run.
+// The driver accepts a session's operations until the session ends, and it reuses the session when it runs the callback
+// again after a transient error. An operation that the callback did not await could therefore run after an abort,
+// outside any transaction, or in the transaction of the next run. So each run waits for the operations that it has
+// started, and its session refuses the tasks that come too late.
 
 import type { ClientSession, MongoClient } from 'mongodb';
 import { ContextSlot } from '../../../core/async-context/context-slot.js';

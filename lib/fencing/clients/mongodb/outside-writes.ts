@@ -37,7 +37,7 @@ export function checkWrite(target: unknown, session: unknown): void {
 
   const run = findRunOnClient(client);
   if (!run) return;
-  // On a registered connection, methods join a unit of their own, inside that of the run.
+  // A registered Mongoose connection has a second unit of work inside the first. Methods join that one, so use it.
   const unit = clientScopes.find(({ tx }) => tx === run.session)?.unit ?? run.unit;
   checkQueryOutside(unit, true, mongooseClients.has(client as object) ? WITH_MONGOOSE : WITH_DRIVER);
 }

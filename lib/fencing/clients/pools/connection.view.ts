@@ -1,7 +1,8 @@
 /*
  * With pg, mysql2 and Drizzle, a transaction is only a pooled connection, which another call takes next. The callback
- * therefore gets a view of the connection, which stops using it when the transaction ends. A late query is refused after
- * a rollback. After a commit, it runs in a transaction of its own, in order with the other late queries of that call.
+ * therefore gets a view of the connection, which stops using it when the transaction ends. A late query is refused
+ * after a rollback. After a commit, `strict` refuses it too. If it is allowed, it runs in a transaction of its own, in
+ * order with the other late queries of that call.
  */
 
 import { runWithoutCaller } from '../../../core/async-context/current-caller.js';
@@ -132,7 +133,10 @@ function createQueue() {
   };
 }
 
-/** Replaces the queue that pg 9 removes. It lies behind the monitor, so COMMIT and ROLLBACK take their turn too. */
+/**
+ * Sends the parallel queries of a transaction one at a time, because pg 9 removes its own queue. This queue lies
+ * between the monitor and the connection, so COMMIT and ROLLBACK take their turn too.
+ */
 export function sendInTurn(monitor: StatementMonitor): void {
   const inTurn = createQueue();
   monitor.dispatchWith(([query, ...rest], send) => {

@@ -1,5 +1,5 @@
 /*
- * Makes the queries of a PrismaClient join the fenced transaction of their caller. It passes three of Prisma's methods on:
+ * Makes the queries of a PrismaClient join the fenced transaction of their caller. It intercepts three methods:
  *
  * - `_createPrismaPromise()` builds a query. joined.query.ts chooses its transaction.
  * - `_request()` sends a query. joined.request.ts checks it.

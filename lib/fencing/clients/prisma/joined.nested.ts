@@ -1,5 +1,6 @@
-// `$transaction()` of a joined client. In a fenced transaction, it runs as a part of that one, which rolls back if the
-// part fails. It uses no savepoint, because a query that was built before one could run in it, and be undone with it.
+// Implements `$transaction()` for a registered `PrismaClient`. Inside a fenced transaction, the call becomes a part of
+// it (see parts.ts), and everything rolls back if the call fails. It uses no savepoint, because a query that was built
+// before the savepoint could run inside it, and be undone with it.
 
 import { bindSlots } from '../../../core/async-context/context-slot.js';
 import type { Method } from '../../../core/util/intercept.js';

@@ -1,5 +1,5 @@
 // What is known about each instance of PrismaClient that joins transactions. An instance shares its entry with its
-// extended clients and their transactions, because they have the same root.
+// extended clients and their transactions, because they have the same root: the object from which they all inherit.
 
 import { type FencedScope, findScope } from '../joined.client.js';
 import { getRoot } from './prisma.internals.js';
