@@ -1,3 +1,9 @@
+/*
+ * A "caller" is an empty object in the async context that identifies the code of a transaction. A transaction remembers
+ * its caller, and ignores code that has another one or none. `detached()` removes the caller, so its queries do not
+ * join the transaction that has started it.
+ */
+
 import { ContextSlot } from './context-slot.js';
 
 /** Set only by {@link runAsCaller}, so that applications without transactions do not pay for it. */

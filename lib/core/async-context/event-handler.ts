@@ -1,4 +1,5 @@
-// An error in the handler of an event loses that event, so some checks are more lenient there.
+// Numbers each event that is being handled, in the async context. An error in a handler loses its event, so some checks
+// are more lenient there: a wrong lock order, for example, only causes a warning.
 
 import { ContextSlot } from './context-slot.js';
 

@@ -1,3 +1,8 @@
+/*
+ * The views that queues and leases have of a `Call`, and of each other. They are interfaces because this folder may not
+ * import `call/` or `queue/`. A "hold" and a "turn" are defined in `held-lease.ts`.
+ */
+
 import type { Settings } from '../contract/options.js';
 
 /** A lease, as its call and the calls nested in it see it. */
@@ -11,6 +16,7 @@ export interface CallerLease {
 export interface OwnLease extends CallerLease {
   /** Unlike `isLive`, this stays true while the work under a lease that an operator has revoked is stopping. */
   readonly blocksKey: boolean;
+  /** Ends the lease as lost, because the time for the shutdown has run out. */
   cutOff(): void;
 }
 
@@ -35,7 +41,7 @@ export interface Caller {
    * value is the monotonic time until which the trial waits for a reply.
    */
   readonly trialUntil: number | undefined;
-  /** Whether `quiesce()` shortens the wait. */
+  /** Whether a shutdown may shorten the wait, as `quiesce()` does. */
   readonly isWaitCapped: boolean;
   /** The leases of the async context in which the call was made. */
   readonly held: HeldScope | undefined;
@@ -54,10 +60,16 @@ export interface Caller {
   /** Keeps the call running until a matching `endWork`, for example while a release is in flight. */
   startWork(): void;
   endWork(): void;
-  /** Keeps a running call in its Locker's list until a matching {@link endExtension}, or until shutdown stops the call. */
+  /**
+   * Keeps a running call in its Locker's list until a matching {@link endExtension}, or until shutdown stops the call.
+   * Shutdown then also waits for work that follows the release, such as the callbacks of `afterCommit()`.
+   */
   extend(): void;
   endExtension(): void;
-  /** Removes a waiting call from its Locker's list until {@link resume}. Shutdown waits for the holder that works for it. */
+  /**
+   * Removes a waiting call from its Locker's list until {@link resume}, because another call of its method with `batch`
+   * runs its items. Shutdown waits for that other call instead.
+   */
   suspend(): void;
   resume(): void;
 }

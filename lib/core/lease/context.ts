@@ -43,7 +43,7 @@ export interface IncidentListener<Lease = object> {
   /** A newer tick of a job proceeds, although the run with this lease has not ended. */
   onRunLeftBehind(lease: Lease): void;
   onTicksSkipped(lease: Lease, cause: SkipCause): void;
-  /** This process has left the first tick of a job because of `pauseJob()`. */
+  /** For the first time in a pause from `pauseJob()`, this process has not run a tick of the job. */
   onJobPaused(storeKey: string, reason: string): void;
   /** No process has run this tick of a cron job, and none will. */
   onTickMissed(storeKey: string, tick: number): void;
@@ -63,9 +63,11 @@ export interface LockerContext {
   readonly quota: Quota;
   /** `undefined` if `checkOrder` is off, which is the default in production. */
   readonly order: LockOrderChecker | undefined;
+  /** `undefined` if the `strict` option is `false`. */
   readonly strict: StrictMode | undefined;
   readonly counts: { held: number };
   readonly waiterCounts: WaiterCounts;
+  /** Creates the queue in which the reentrant calls on one lease wait for each other. */
   createTurnQueue(storeKey: string): TurnQueue;
   /** Returns the calls in the local queues of these keys. */
   findWaiters(storeKeys: ReadonlySet<string>): WaitingCall[];

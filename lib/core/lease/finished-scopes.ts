@@ -31,7 +31,10 @@ interface Scope {
   levelsUntilSweep: number;
 }
 
-/** A list is shortened by every call, or, in a deep recursion, so rarely that a level looks at about this many scopes. */
+/**
+ * Every call shortens a short list. In a deep recursion that would take quadratic time, so only one level in several
+ * does it, and each level then looks at about this many scopes on average.
+ */
 const SCOPES_PER_LEVEL = 16;
 
 /** The key and the settings of a call that is starting. */

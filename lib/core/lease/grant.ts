@@ -1,3 +1,9 @@
+/*
+ * The rules for accepting a grant from the backend. A grant can be "provisional": the backend has reserved the key only
+ * briefly, because the waiter may have died. `AcquireLoop` renews such a grant to the full lease before any work
+ * starts.
+ */
+
 import type { Hold } from '../contract/backend.js';
 
 /** A grant that the backend has confirmed for the full lease. */

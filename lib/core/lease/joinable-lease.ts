@@ -1,3 +1,8 @@
+/*
+ * Answers whether a nested call may join a lease of its async context, instead of waiting for the key. `lease-scope.ts`
+ * explains scopes, and the difference between held and inherited leases.
+ */
+
 import { isAwaitedBy } from '../async-context/async-trace.js';
 import type { InternalLease } from './internal-lease.js';
 import { isKept } from './kept-scopes.js';
@@ -15,8 +20,9 @@ export function findInheritedLease(locker: object, storeKey: string): InternalLe
 }
 
 /**
- * Whether the holder of `lease`, which the current async context holds, provably awaits the calling async function. The
- * source of a locked Observable and a locked stream always count as awaited. Call it after an `await`.
+ * Whether the holder of `lease`, which the current async context holds, provably awaits the calling async function.
+ * Code that produces the values of a locked Observable or stream always counts as awaited, but its subscriber does not.
+ * Call it after an `await`.
  */
 export function isAwaitedByHolder(lease: InternalLease): boolean {
   const holder = searchHeld((scope) => (holds(scope, lease) ? scope : undefined));
@@ -38,7 +44,7 @@ export function isInsideReentrantCall(lease: InternalLease): boolean {
   return isInside ?? false;
 }
 
-/** Whether the code of `scope` may join this lease of that scope. */
+/** Whether the code of `scope` may join this lease of that scope. See `kept-scopes.ts` for the second condition. */
 export function mayJoin(scope: LeaseScope, lease: InternalLease): boolean {
   return lease.isJoinable && !isKept(scope);
 }
@@ -52,6 +58,7 @@ function holds({ leases }: LeaseScope, lease: InternalLease): boolean {
   return findByKey(leases, 'storeKey', lease.storeKey) === lease;
 }
 
+/** Whether the current code produces the values of the scope's Observable or stream, which still has its lease. */
 function isInRunningSource(scope: LeaseScope): boolean {
   return scope.isUntraceable && hasLease(scope) && !isSubscriberOf(scope);
 }

@@ -1,7 +1,8 @@
 /*
- * After a short outage, a driver sends the requests that have queued in it, oldest first. They have timed out by then, and
- * their retries wait behind them. If the server is slow, the leases would end before any reply is in time, although the
- * server has renewed them all. A hold can therefore report a renewal that was confirmed after its timeout.
+ * After a short outage, a driver sends the requests that have queued in it, oldest first. Those requests have timed out
+ * by then, and their retries wait behind them. If the server is slow, the leases would end before any reply is in time,
+ * although the server has renewed them all. A hold of a compare-and-swap backend therefore tells `HoldMonitor` about a
+ * renewal that was confirmed after its timeout.
  */
 
 import type { Hold } from '../contract/backend.js';

@@ -1,4 +1,6 @@
 /*
+ * Lets `detached()` also cover a lazy result, which starts its work only when somebody calls its `then()`:
+ *
  *     await detached(() => knex('audit').insert(entry));
  *
  * A query builder sends its query only when it is awaited, which is after `detached()` has returned. Starting it earlier,
@@ -15,13 +17,17 @@ export function mayBeLazy(result: unknown): result is PromiseLike<unknown> {
   return typeof candidate?.then === 'function' && candidate.constructor !== Promise;
 }
 
-/** Makes `lazy` start inside `enter`, if the current caller starts it. Its callbacks keep the context that passes them. */
+/**
+ * Patches `lazy` so that its work starts inside `enter`, which sets up an async context. The callbacks of `then()`
+ * still run in the context of the code that has passed them.
+ */
 export function startWithin(lazy: PromiseLike<unknown>, enter: (start: () => unknown) => unknown): void {
   const caller = getCaller();
 
   for (const name of ['then', 'catch', 'finally']) {
     intercept(lazy, name, (args, start) => {
-      // The application may keep a builder, and await it in a later transaction.
+      // The application may keep a builder, and await it in a later transaction, which has another "caller" (see
+      // `current-caller.ts`). The query then belongs to that transaction.
       if (getCaller() !== caller) return start(...args);
       const callbacks = args.map((value) => (typeof value === 'function' ? bindSlots(value as Method) : value));
       return enter(() => start(...callbacks));

@@ -16,7 +16,10 @@ import { findByKey, type LeaseSet } from './lease-set.js';
 /** Read once, because a refusal must not wait for the fake timers of an application's test. */
 const { setImmediate } = timers;
 
-/** Finds the loss that keeps a call with these settings from joining a lease on this key. */
+/**
+ * Returns the lost lease of the current async context because of which a call on this key must throw, if there is one.
+ * A follow-up (see `lease-scope.ts`) does not rely on the lease, and so may get a new one.
+ */
 export function findLostLease(locker: object, storeKey: string, settings: Settings): InternalLease | undefined {
   const { reentrant } = settings;
   if (reentrant === undefined && !hasHeldKey(storeKey)) return undefined;
@@ -31,7 +34,8 @@ export function findLostLease(locker: object, storeKey: string, settings: Settin
       return mayJoin(scope, lease) ? false : undefined;
     }
 
-    // The loss of any key has stopped the call, and so has released this one too.
+    // The loss of any one key stops the call's Observable or stream (see `finished-scopes.ts`), which releases its
+    // other keys. So the lost lease may be that of another key.
     return isAbandonedFor({ storeKey, settings }, lease)
       ? scope.leases.find(({ lostReason }) => lostReason)
       : undefined;

@@ -3,6 +3,7 @@ import type { Settings } from '../contract/options.js';
 /** Counts the callers that are waiting, either for one key or for all keys of a Locker. */
 export class WaiterCounts {
   #total = 0;
+  /** The waiting event handlers that their own backlog limits, instead of the Locker's quota. */
   #withOwnQuota = 0;
 
   get total(): number {
