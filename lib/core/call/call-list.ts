@@ -21,8 +21,8 @@ export class CallList {
 
   /**
    * Resolves when the calls that are running now have ended, and stops them after `timeoutMs`. It ignores `acquire()`,
-   * whose caller may release only in a later shutdown hook. Of the later calls, it waits only for the event handlers
-   * that wait for a publisher.
+   * whose caller may release only in a later shutdown hook. Of the calls that start later, it waits only for those that
+   * wait for the holder that has started them, such as an event handler that waits for its publisher.
    */
   finishRunning(timeoutMs: number): Promise<void> {
     const last = this.#count;

@@ -1,3 +1,5 @@
+/* The last steps of a locked call (see `call-runner.ts`): its fallback after a refusal, its release, and its errors. */
+
 import { isOutage, LockBusyError, LockLostError, LockTimeoutError } from '../contract/errors.js';
 import type { InternalLease } from '../lease/internal-lease.js';
 import type { Settings } from '../contract/options.js';

@@ -10,9 +10,9 @@ import type { InternalLease } from '../lease/internal-lease.js';
 import type { Fifo, FifoEntry } from '../util/fifo.js';
 
 /**
- * One request for one or several keys. It is in its Locker's list from its start until it has stopped acquiring, none of
- * its leases blocks a key, and their releases have settled. It then drops its references to other calls, so that a call
- * that was started by an earlier one does not keep that one alive.
+ * One request for one or several keys. It is in its Locker's `CallList`, for which shutdown waits, from its start until
+ * it has stopped acquiring, none of its leases blocks a key, and their releases have settled. It then drops its
+ * references to the calls that have started it, so that they can be garbage collected. `Caller` documents most members.
  */
 export class Call implements Caller, FifoEntry<Call> {
   previous: Call | undefined = undefined;
@@ -40,7 +40,7 @@ export class Call implements Caller, FifoEntry<Call> {
     private readonly list: Fifo<Call>,
     readonly kind: Caller['kind'],
     public settings: Settings,
-    /** Counts the calls of its Locker. */
+    /** The position of this call among all calls of its Locker, from 1. */
     readonly number: number,
   ) {
     this.since = context.clock.mono();
@@ -59,8 +59,9 @@ export class Call implements Caller, FifoEntry<Call> {
   }
 
   /**
-   * A caller that has queued outside the Locker is an event that must keep its place in the backend's queue, and its
-   * backlog ends the wait. A call that waits for the holder that has started it finishes that holder's work.
+   * A shutdown shortens every wait, with two exceptions. An event that has already queued outside the Locker
+   * (`queuedMs`) must keep its place in the backend's queue, and its backlog ends that wait instead. A call that waits
+   * for the holder that has started it finishes that holder's work.
    */
   get isWaitCapped(): boolean {
     return this.settings.queuedMs === undefined && !this.#awaitedLease;

@@ -1,5 +1,6 @@
 /*
- * Tells whether the holder that a call waits for was running until it released the key.
+ * Tells whether the holder that a call waits for was running until it released the key. `refresh()` needs to know that:
+ * only a running holder is sure to have written to the cache (see `cache.load.ts`).
  *
  * A running holder renews its lease while more than 0.63 of it is left. A dead or frozen holder's key passes on with at
  * most half of it left: the lease expires, or the holder resumes and releases a grant that is too old to use. The watch
@@ -11,7 +12,10 @@
 import type { LockerContext } from '../lease/context.js';
 import type { ClockTimer } from '../time/clock.js';
 
-/** Shares of the lease. The time between them is for the backend's reply. */
+/**
+ * Shares of the lease. The watch asks the backend when it expects `RENEWED_ABOVE` to be left. The holder counts as
+ * stalled once less than `STALLED_BELOW` may be left. The time between the two is for the backend's reply.
+ */
 const RENEWED_ABOVE = 0.6;
 const STALLED_BELOW = 0.55;
 

@@ -7,7 +7,10 @@ import { describeCaller } from '../operations/describe-lock.js';
 import { tolerateFailedCall } from '../unhandled-errors/failed-calls.js';
 import type { Call } from './call.js';
 
-/** Not a busy error, because `onBusy` would silently skip a step that the holder may be waiting for. */
+/**
+ * Creates the error for a nested call whose wait has ended while its holder still has the key. The holder may await the
+ * call in a way that the trace does not show. It is not a busy error, because `onBusy` would silently skip that step.
+ */
 export function createHiddenWaitError({ settings }: Call, holder: InternalLease): Error {
   const caller = describeCaller(settings);
   const error = createUnawaitedCallError(caller, { key: holder.storeKey, backend: holder.backend });
@@ -15,7 +18,8 @@ export function createHiddenWaitError({ settings }: Call, holder: InternalLease)
 }
 
 /**
- * Nobody may be there to catch the error of a call that has waited for its holder.
+ * Makes the error of a call that has waited for its holder a warning if nobody catches it. Such a call is probably not
+ * awaited, and its error would otherwise end the process (see `rejection-listener.ts`).
  *
  * @param lost the holder's lease, if it is lost. A holder that does wait for the call then ends with this error
  */

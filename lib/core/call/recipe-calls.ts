@@ -10,6 +10,7 @@ import type { Call } from './call.js';
 import type { CallList } from './call-list.js';
 import { HolderWatch } from './holder-watch.js';
 
+/** The lock under which `refresh()` loads a value. */
 export interface LoadLock {
   readonly lease: InternalLease;
   /** Whether the call has waited for a holder that was running until it released the lock. */
@@ -38,7 +39,10 @@ export class RecipeCalls {
     return this.#acquire(settings, (call) => this.acquirer.acquireExclusive(call, key, storeKey));
   }
 
-  /** Acquires the lock of a cache entry, without a check of the lock order. */
+  /**
+   * Acquires the lock of a cache entry, without a check of the lock order. It first tries without waiting, to learn
+   * whether the key has a holder, and when that holder's lease ends. It then waits, and watches that holder.
+   */
   async acquireForLoad(key: string, settings: Settings): Promise<LoadLock> {
     let followsRelease = false;
     const lease = await this.#acquire(settings, async (call) => {

@@ -1,5 +1,6 @@
 /*
- * Reacquires leases that went stale before their callback could start.
+ * Reacquires leases that went stale before their callback could start. Here, "stale" means that less than half of the
+ * lease is left.
  *
  * A lease reaches its caller a few microtasks after the acquire loop accepted the grant. Other code can block the event
  * loop in between and use up most of the lease. The caller therefore checks its leases again just before it uses them.

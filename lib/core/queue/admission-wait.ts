@@ -1,6 +1,7 @@
 /*
- * The deadlines and errors of callers whose first request `Admission` has delayed. Until the backend replies, their key
- * may be free, so they are never reported as busy.
+ * The deadlines and errors of callers whose first request has to wait, because the process already has too many
+ * requests in flight (see `admission.ts`). Until the backend replies, their key may be free, so they are never reported
+ * as busy.
  *
  * - A caller waits for admission until its `wait` ends, but for at least one operation timeout.
  * - Once admitted, it gets one operation timeout for the reply, even after its `wait`. Under a lasting overload, every

@@ -4,7 +4,12 @@ import type { Caller } from '../lease/caller.js';
 import type { LockerContext } from '../lease/context.js';
 import type { WaiterList } from './waiter-list.js';
 
-/** Takes an acquire loop through admission. The loop keeps its slot, also for retries, until the backend first replies. */
+/**
+ * Takes the first request of an acquire loop through admission, which limits the requests in flight (see
+ * `admission.ts`). A "slot" is the right to have one request in flight. The loop keeps its slot, also for retries,
+ * until the backend first replies. If it has to wait for the slot, its waiters get the deadlines of
+ * `admission-wait.ts`.
+ */
 export class FirstRequest<Granted> {
   #hasSlot = false;
   #waitController: AbortController | undefined;
@@ -16,7 +21,7 @@ export class FirstRequest<Granted> {
     private readonly waiters: WaiterList<Granted>,
   ) {}
 
-  /** @param call the first waiter's call */
+  /** Takes a slot for the first waiter's call, if one is free now. */
   tryAdmit(call: Caller): boolean {
     if (!this.admission.tryEnter()) return false;
     this.#hasSlot = true;

@@ -9,7 +9,10 @@ export function isUnansweredTimeout(error: unknown): boolean {
   return error instanceof LockTimeoutError && unansweredTimeouts.has(error);
 }
 
-/** Follows the requests of one local queue, and reports them to the OutageDetector. */
+/**
+ * Tracks whether the backend answers the requests of one local queue, and reports them to the `OutageDetector`. When a
+ * wait runs out, {@link explainExpiry} uses that to tell a busy key from a backend that is down.
+ */
 export class KeyRequests {
   /** When the oldest request without a reply was sent, on the OutageDetector's clock. `Infinity` if there is none. */
   #unansweredSince = Infinity;
@@ -48,6 +51,7 @@ export class KeyRequests {
     this.#lastSeenAt = at;
   }
 
+  /** An error that is no outage, such as a wrong password, counts as a reply. */
   recordFailure(error: unknown): void {
     const { outages, clock } = this.context;
     if (isOutage(error)) outages.onFailure(this.storeKey, error, clock.mono());

@@ -58,7 +58,8 @@ export class Waiter<Granted> implements WaitingCall, FifoEntry<Waiter<Granted>> 
 
 /**
  * The callers in this process that are waiting for one key, in FIFO order. Each waiter has its own deadline and abort
- * signal. The list uses one timer for all deadlines, because a timer per waiter would cost more than a local handover.
+ * signal. The list serves a `KeyQueue`, or the reentrant calls on one lease. It uses one timer for all deadlines,
+ * because a timer per waiter would cost more than a local handover.
  */
 export class WaiterList<Granted> {
   readonly requests: KeyRequests;
@@ -110,12 +111,14 @@ export class WaiterList<Granted> {
     this.#count(waiter, 1);
     this.#scheduleTimer(this.#getHardDeadline(waiter));
 
+    // With `batch`, the holder of the key may take this call out of the list, and run its items (see
+    // `batch-member.ts`).
     batch?.onQueued({
       suspend: () => this.#suspend(waiter),
       resume: () => this.#resume(waiter),
       serve() {
         call.resume();
-        // This is the served signal, not an error. See `isServedSignal()`.
+        // This rejection is no error: it tells the call that its items have run. See `isServedSignal()`.
         waiter.reject(batch);
       },
     });
@@ -139,7 +142,7 @@ export class WaiterList<Granted> {
     return true;
   }
 
-  /** The key must still be held, so that its release serves the list. */
+  /** Puts a suspended waiter back at the head. The key must still be held, because only its release serves the list. */
   #resume(waiter: Waiter<Granted>): void {
     const { clock, maxWaitMs } = this.context;
     waiter.call.resume();
@@ -192,11 +195,11 @@ export class WaiterList<Granted> {
   }
 
   /**
-   * Call this when a holder in this process lets go of the key. It rejects the first waiters if their wait has ended,
-   * because the grace period is only for a reply that is in flight.
+   * Call this when a holder in this process lets go of the key. It rejects the first waiters if their wait has ended.
+   * They must not get the key during `GRACE_MS`, which is only for a reply that is in flight.
    */
   rejectOverdue(): void {
-    // These waiters were not waiting for that holder.
+    // These waiters are waiting for admission, not for that holder, and have other deadlines.
     if (this.requests.admissionWait) return;
 
     for (let { head } = this; head && this.#isOverdue(head); { head } = this) {
