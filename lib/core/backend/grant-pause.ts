@@ -1,6 +1,7 @@
-// A backend that may have lost locks grants none for a while. A request then fails like one in an outage, so its caller gets
-// `onUnavailable`. Unlike an outage, the pause has a known end, so a caller waits for it as long as its `wait` allows.
-// A caller with `wait: 0` only refuses to wait for a holder, so it waits for a pause that ends within `operationTimeout`.
+// A backend that may have lost locks, such as Redis after a restart, grants none for a while. That is a "pause". A
+// request then fails like one in an outage, so its caller gets `onUnavailable`. Unlike an outage, the pause has a known
+// end, so a caller waits for it as long as its `wait` allows. A caller with `wait: 0` only refuses to wait for a
+// holder, so it waits for a pause that ends within `operationTimeout`.
 
 import type { LockBackendError } from '../contract/errors.js';
 

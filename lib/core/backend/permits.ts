@@ -1,3 +1,5 @@
+/* The arithmetic of a semaphore, for the SQL and memory backends. */
+
 /** A shared holder of a key. `permits` is the limit that it requested, or `Infinity` for a reader. */
 export interface SharedHolder {
   readonly endsAt: number;

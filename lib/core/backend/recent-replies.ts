@@ -8,7 +8,10 @@ interface ReplyGroup {
   oldestSentAt: number;
 }
 
-/** Records how old the requests were that a backend has answered in the last `windowMs`. */
+/**
+ * Records how old the requests were that a backend has answered in the last `windowMs`. `OutageDetector` uses that to
+ * tell a request that is only queued behind older ones from a request that the backend does not answer.
+ */
 export class RecentReplies {
   /** Newest first. */
   readonly #groups: ReplyGroup[] = [];

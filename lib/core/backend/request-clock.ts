@@ -1,5 +1,6 @@
 /*
- * Keeps the time in which this process is blocked out of the timeouts and retry periods of its requests.
+ * While this process is blocked, by synchronous code or a pause, it cannot read replies. That is no fault of the
+ * backend, so this clock keeps such time out of the timeouts and retry periods of requests.
  *
  * Only a long block counts. A process reads its replies between short ones, so they do not make a request fail, and
  * counting them would delay the report of a real outage in every busy process. Leases and `wait` use real time.

@@ -3,7 +3,10 @@
 /** A property, so that a tracing Proxy around the backend has it too. */
 const SHARING_OPTION = Symbol('sharingOption');
 
-/** Remembers the first of `names` that is set in the options of the backend. */
+/**
+ * Remembers the first of `names` that is set in the options of the backend, such as `keyOf` on Redis. The core then
+ * does not convert IDs in keys to lower case, because the other library would not (see `key-spelling.ts`).
+ */
 export function setSharingOption<Backend extends object, Options>(
   backend: Backend,
   options: Options,

@@ -5,7 +5,8 @@ const TICK_MS = 50;
 
 /**
  * A clock that stands still while the event loop is blocked or the process is paused, because the process can then
- * neither send a request nor read a reply. It notices that by the delay of a timer, which runs only while it is needed.
+ * neither send a request nor read a reply. It notices a block by the delay of a timer, which runs only while it is
+ * needed. `RequestClock` and `OutageDetector` use it, so that a block does not look like an outage.
  */
 export class ResponsiveClock {
   #blockedMs = 0;
@@ -49,7 +50,10 @@ export class ResponsiveClock {
     this.#retainCount--;
   }
 
-  /** Records a block whose timer has not fired yet as over. Follow this with {@link start} or {@link retain}. */
+  /**
+   * Ends a block now, although the timer that would notice it has not fired yet. Then call {@link start} or
+   * {@link retain}.
+   */
   endBlock(now: number): void {
     if (!this.#isBlocked(now)) return;
     this.#blockedMs = this.getBlockedMs(now);
