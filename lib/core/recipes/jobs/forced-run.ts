@@ -1,8 +1,8 @@
 /*
- * A forced run executes the job for its most recent tick, even if that tick is settled. It holds the job's lock, so it
- * never overlaps a scheduled run, and it writes the job record like a scheduled run. It belongs to its caller: errors
- * are thrown instead of retried, and a run that is interrupted leaves the record as it was. A revoked run fails
- * its tick, like a scheduled run.
+ * Implements `Job.runNow()`. Such a "forced" run executes the job for its most recent tick, even if that tick is
+ * settled (a run for it has ended). It holds the job's lock, so it never overlaps a scheduled run, and it writes the
+ * job record like a scheduled run. It belongs to its caller: errors are thrown instead of retried, and a run that is
+ * interrupted leaves the record as it was. A revoked run fails its tick, like a scheduled run.
  */
 
 import { randomUUID } from 'node:crypto';
@@ -37,7 +37,8 @@ export async function forceRun(job: JobRuntime, options: RunNowOptions, work: Jo
   const { end, failure } = await executeRun(job, lease, run);
 
   if (end === 'done' || end === 'failed') {
-    // Not at the start, because an interruption restores the record, and the next run reports these ticks.
+    // The earlier ticks that never ran are reported only now. An interrupted run restores the record, so the next run
+    // would report them a second time.
     reportUnrunTicks(job, run.interruptedRecord, run.tick, run.knownFacts);
     publishOutcome(job, end, run.tick, failure?.error);
   }

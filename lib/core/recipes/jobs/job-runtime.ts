@@ -10,6 +10,7 @@ import type { TimerState } from './ticks/timer-state.js';
 /** The parts of a job that the application can replace while the job exists. */
 export interface JobDefinition {
   readonly schedule: Schedule;
+  /** Requests the job's lock, with the job's options. */
   readonly candidacy: Candidacy;
 }
 
@@ -20,7 +21,9 @@ export interface JobRuntime {
   /** The full key, including the namespace. */
   readonly key: string;
   readonly label: string;
+  /** The job record, which says which ticks have run (see `job-record.ts`). */
   readonly records: ProgressRepository;
+  /** What else is stored about the job, such as its pause (see `job-facts.ts`). */
   readonly facts: JobFactsRepository;
   readonly retryLoop: RetryLoop;
   readonly throttles: JobThrottles;

@@ -12,8 +12,8 @@ export interface JobSettings {
   /** Whether the application has stopped the job's timer in this process. */
   isTimerStopped: () => boolean;
   /**
-   * The trigger of the job's catch-up. The run after a pause also uses it, because it calls the job anew, instead of in the
-   * context of a call that has ended.
+   * Calls the job for a tick that it has missed. The run after a pause (see `pause-watch.ts`) also uses this trigger,
+   * because it calls the job anew, instead of in the context of a call that has ended.
    */
   catchUpTrigger?: TickTrigger;
   /** Whether the run after a pause may use the work of a call that has ended, if there is no `catchUpTrigger`. */

@@ -7,8 +7,9 @@ const DEFAULT_BURST_LIMIT = 32;
  * Limits the requests for job records that are in flight, so that thousands of jobs with the same tick do not occupy the
  * backend. The wait has no timeout: a job may be late, but must not fail because of the jobs ahead of it.
  *
- * The scheduled jobs of one Locker share these throttles. The ends have their own, so they never wait behind jobs that
- * are starting. `once()`, `runNow()` and `jobStatus()` have a caller, and use neither.
+ * The scheduled jobs of one Locker share these throttles. `starts` is for the requests before a run, and `ends` for
+ * those that record its end. An end therefore never waits behind jobs that are starting. `once()`, `runNow()` and
+ * `jobStatus()` have a caller, and use neither.
  *
  * Each throttle admits 32 requests by default, 512 on Redis, and half of `poolSize`, rounded up, on a SQL server. A job
  * that holds its lock goes first, and a stopped job bypasses the throttle of the ends. The check of each job at startup

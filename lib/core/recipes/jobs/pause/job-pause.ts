@@ -8,7 +8,7 @@ import type { JobKeeper } from '../recovery/job-keeper.js';
 import { JobRecordRepository } from '../records/job-record.repository.js';
 import { settleSkippedTicks } from './skipped-ticks.js';
 
-/** @returns whether the job was not paused yet */
+/** Stores the pause in the job's facts (see `job-facts.ts`). Returns whether the job was not paused yet. */
 export async function pauseJob(keeper: JobKeeper, key: string, reason: string): Promise<boolean> {
   const repository = keeper.getFacts(key);
   const { previous } = await repository.update((facts, now) => {
@@ -46,13 +46,15 @@ export async function resumeJob(
 
 function addResumption(facts: JobFacts, { skip, seen }: Resumption, now: number): JobFacts | undefined {
   const pause = findPauseToEnd(facts, seen);
-  // The backend may have lost a pause, which another process is about to store again.
+  // There is no pause to end, but the backend may have lost one that another process is about to store again.
+  // `idleResume` ends that pause too (see `lost-pause.ts`).
   if (!pause) return seen ? undefined : { ...facts, idleResume: { at: now, skip } };
 
   const until = Math.max(now, pause.since);
   return { ...facts, pause: { ...pause, until }, ...(skip && { skippedUntil: until }) };
 }
 
+/** Returns the active pause. If the caller has named the pause that it has `seen`, no other pause counts. */
 function findPauseToEnd(facts: JobFacts, seen: Pause | undefined): Pause | undefined {
   const pause = getActivePause(facts);
   if (!pause || !seen) return pause;

@@ -1,9 +1,10 @@
 /*
- * `resumeJob({ skip: true })` stores its time as the fact `skippedUntil`. No run starts for a tick up to that time.
+ * `resumeJob({ skip: true })` stores its time as `skippedUntil` in the job's facts (see `job-facts.ts`). No run starts
+ * for a tick up to that time.
  *
- * The job record follows that fact. It is changed at once if it has no run, because any other write would make the run's
- * final compare-and-set fail. Otherwise, the next holder of the job's lock changes it. Only a process that knows the
- * schedule can advance `next`.
+ * This file settles those ticks in the job record too. If the record has no run in progress, that happens at once. A
+ * write during a run would make the run's final compare-and-set fail, so the next holder of the job's lock then does
+ * it. Only a process that knows the schedule can advance `next`.
  */
 
 import type { JobFacts } from '../records/job-facts.js';
@@ -11,7 +12,10 @@ import type { JobRecord } from '../records/job-record.js';
 import type { JobRecordRepository } from '../records/job-record.repository.js';
 import { getNextField, type Schedule } from '../schedule/schedule.js';
 
-/** Settles the skipped ticks in a record without a run. It needs no lock, because a start that it overtakes reads again. */
+/**
+ * Settles the skipped ticks in a record without a run. It needs no lock: a run that is just starting fails its
+ * compare-and-set, and reads the record again.
+ */
 export async function settleSkippedTicks(
   records: JobRecordRepository,
   { skippedUntil }: JobFacts,

@@ -18,8 +18,9 @@ export interface JobFactsSnapshot {
 export type FactsChange = (facts: JobFacts, now: number) => JobFacts | undefined;
 
 /**
- * Reads and writes the facts of one job. Every write is a compare-and-set. It remembers the latest pause that it has read or
- * written, and each update stores that pause again if the backend has lost it.
+ * Reads and writes the facts of one job, such as its pause (see `job-facts.ts`). Every write is a compare-and-set. The
+ * repository remembers the latest pause that it has read or written, and each update stores that pause again if the
+ * backend has lost it.
  */
 export class JobFactsRepository {
   readonly #markKey: string;

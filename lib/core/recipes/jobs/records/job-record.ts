@@ -1,3 +1,9 @@
+/*
+ * The job record is a small JSON text in the backend, under the job's key. All processes read it to decide whether a
+ * tick, or a `once()` task, still has to run. A run writes it twice: `run` at its start, and `settled` and `last` at
+ * its end. A `run` that stays in the record makes the next holder of the lock repeat the work, which is a "takeover".
+ */
+
 import { isObject } from '../../../util/is-object.js';
 import { LockBackendError } from '../../../contract/errors.js';
 

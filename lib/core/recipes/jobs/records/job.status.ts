@@ -74,7 +74,9 @@ export interface JobPause {
   readonly reason: string;
 }
 
+/** Combines the two values that the backend has for a job: its record, and its facts (see `job-facts.ts`). */
 export function toJobStatus({ record: { last, run, next }, now }: JobRecordSnapshot, stored: JobFacts): JobStatus {
+  // The facts are written after the record, so they may still lack the end of the last run.
   const facts = last ? addEnd(stored, last) : stored;
   const { lastError, failingSince = last?.ended ?? now } = facts;
   const pause = getActivePause(facts);

@@ -3,13 +3,17 @@ import { JobRecordRepository, type JobRecordSnapshot } from './job-record.reposi
 
 /** How far a scheduled job has got, as far as this process has seen. */
 export interface JobProgress {
+  /** All ticks up to this time are settled. */
   readonly settled: number;
   readonly next: number | undefined;
   /** When the latest run that has ended began, or `undefined` if there is none. */
   readonly lastStart: number | undefined;
 }
 
-/** The record of a scheduled job. It remembers the job's progress, which never goes back, so that it can be restored. */
+/**
+ * The repository for the record of a scheduled job. It remembers the furthest progress that it has read or written, so
+ * that `restore-job.ts` can store it again if the backend loses data.
+ */
 export class ProgressRepository extends JobRecordRepository {
   #progress: JobProgress | undefined;
 

@@ -1,8 +1,10 @@
 /*
- * One mark for all jobs. Its text is a random ID, followed by a short hash of the key of each job that has been paused or
- * resumed since. A process therefore needs one request to find out which jobs it must read again, however many it has.
+ * The "revision" is one mark for all jobs, which `JobKeeper` polls to learn of pauses and resumptions. Its text is a
+ * random ID, followed by a short hash of the key of each job that has been paused or resumed since. A process therefore
+ * needs one request to find out which jobs it must read again, however many it has.
  *
- * Any other change makes the processes read all their jobs: a loss of data, or a new ID, which replaces a full text.
+ * Any change other than an appended hash makes the processes read all their jobs. That happens after a loss of data,
+ * and when a new ID replaces the text, because the text is full or two writes have conflicted.
  */
 
 import { randomUUID } from 'node:crypto';

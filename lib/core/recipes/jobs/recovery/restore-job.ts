@@ -10,7 +10,8 @@ import { settleSkippedTicks } from '../pause/skipped-ticks.js';
  * Stores again what the backend has lost of a job: its pause, its schedule, and the ticks that this process has seen settled.
  * Past runs are not restored. The fact `historyLostAt` says that they are unknown.
  *
- * The facts come first, so that a paused job never looks overdue, and a job without history never looks new.
+ * `JobKeeper` calls this. The facts (see `job-facts.ts`) are written before the record, so that a paused job never
+ * looks overdue, and a job without history never looks new.
  */
 export async function restoreJob(job: JobRuntime): Promise<void> {
   const { records, facts, timer, definition } = job;
@@ -26,7 +27,8 @@ export async function restoreJob(job: JobRuntime): Promise<void> {
   const isHistoryLost = isBehind(record, progress) || (progress.lastStart !== undefined && !record.last);
 
   const snapshot = await facts.update((stored, now): JobFacts | undefined => {
-    // If the facts name a run, they were not lost, and a newer deployment has removed those of this schedule.
+    // Facts that name a run were not lost. If they lack this schedule's time zone or interval, a newer deployment has
+    // removed that, and it must not come back.
     const restored = stored.run ? undefined : restoreScheduleFacts(stored, definition.schedule);
     const needsNote = isHistoryLost && stored.historyLostAt === undefined;
     return needsNote ? { ...(restored ?? stored), historyLostAt: now } : restored;

@@ -9,7 +9,7 @@ import type { JobWork } from '../ticks/pending-ticks.js';
 import { startStallMeter } from './stall-meter.js';
 
 export interface CallbackResult {
-  /** Set if the callback threw, had a step refused, or was revoked. */
+  /** Set if the callback threw or was revoked, or if one of its nested calls was refused because the lease was lost. */
   failure?: { readonly error: unknown };
   /** What the callback of `once()` returned. */
   readonly value?: unknown;
@@ -42,7 +42,10 @@ export async function runJobCallback(
   return lease.revocationReason === undefined ? { failure } : { failure, revokedCallback: callback };
 }
 
-/** A closure in the caller would make the lease's listeners retain `work`, and with it every earlier run of a chain. */
+/**
+ * A separate function, to avoid a leak. A closure in `runJobCallback` would make the lease's listeners retain `work`,
+ * and with it every earlier run, if each run starts the next one.
+ */
 function startOwnCallback(locker: object, lease: HeldLease, work: JobWork): Promise<CallbackResult> {
   return runAsOwnWork(() => runCallback(locker, lease, work));
 }
@@ -58,7 +61,8 @@ export async function runCallback(locker: object, lease: HeldLease, work: JobWor
     lease.recordFailure();
     return { failure: { error } };
   } finally {
-    // The release comes only after the job record, and never for an unfinished scheduled run.
+    // `release()` would set this too late: it follows the write of the job record, and is never called for an
+    // unfinished scheduled run.
     lease.holderState = 'ended';
   }
 }

@@ -3,10 +3,13 @@ import type { StartedRun } from '../records/job-record.js';
 import type { JobRecordRepository } from '../records/job-record.repository.js';
 import { isLastAttempt, mergeLateMark } from './late-runs.js';
 
-/** How long the mark can delay the release. A run that is not marked by then may count as an attempt. */
+/** How long the write of `isLate` can delay the release. Without that write, the run may count as a failed attempt. */
 const MAX_RELEASE_DELAY_MS = 1_000;
 
-/** Marks a run as late in the job record when `maxHold` ends its lease, before the next holder reads that record. */
+/**
+ * Sets `isLate` in the job record when `maxHold` ends a run's lease, before the key is released. The next holder can
+ * then tell that the run is slow and may still finish, and has not crashed (see `late-runs.ts`).
+ */
 export class LateMarker {
   readonly #startedAt: number;
   #marking: Promise<void> | undefined;
@@ -22,7 +25,7 @@ export class LateMarker {
     lease.setLastStep('maxHold', () => this.#markInTime());
   }
 
-  /** For a run that can no longer finish. Resolves when no mark is in flight. */
+  /** Call this for a run that can no longer finish. Resolves when no write is in flight. */
   async cancel(): Promise<void> {
     this.#isCancelled = true;
     await this.#marking;

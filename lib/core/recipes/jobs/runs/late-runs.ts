@@ -1,14 +1,16 @@
 /*
  * A scheduled run with `maxHold` can end after a later run has started, in this process or in another. Its end is then
- * merged into the job record as it is at that time.
+ * merged into the job record (see `job-record.ts`) as it is at that time. The functions here compute that record,
+ * without I/O. `own` is the run of this process.
  *
  * - `settled` and `last` never go back, a tick that is done stays done, and the later run stays in the record.
  * - The record is never changed while its run has no `isLate` field. Such a run is forced or has no `maxHold`, and
  *   records its end only if the text is unchanged. Its tick would otherwise be repeated.
  * - The time alone cannot tell a slow run from a crashed one. So the holder marks its run as late before `maxHold`
  *   releases the key. A marked run may still finish, so it is no attempt of a newer tick.
- * - It may also never finish, and no other process may be left to notice that. So the mark makes the job overdue, and the
- *   mark of the last attempt gives the tick up. The end of any of its runs corrects both.
+ * - A late run may also never finish, and no other process may be left to notice that. So marking a run as late makes
+ *   the job overdue, and marking the last attempt gives the tick up. If any run of that tick ends after all, it
+ *   corrects both.
  */
 
 import {
@@ -66,8 +68,8 @@ export function mergeEnd(record: JobRecord, own: StartedRun, ended: SettledRecor
 }
 
 /**
- * For a run that has thrown after losing its lease. Its tick is repeated, and the attempt counts. If a newer tick has
- * started instead, the run has failed.
+ * Returns the record for a run that has lost its lease, and has then thrown. Its tick is repeated, and the attempt
+ * counts. If a newer tick has started instead, the run has failed.
  */
 export function mergeUnfinished(record: JobRecord, own: StartedRun, failed: SettledRecord): JobRecord | undefined {
   const { run } = record;
@@ -75,7 +77,7 @@ export function mergeUnfinished(record: JobRecord, own: StartedRun, failed: Sett
   return (run?.tick ?? -Infinity) > failed.settled ? mergeEnd(record, own, failed) : undefined;
 }
 
-/** Takes back the attempt of an interrupted run. */
+/** Takes back the attempt of an interrupted run, so that it does not count towards giving the tick up. */
 export function mergeRefund(record: JobRecord, own: StartedRun): JobRecord | undefined {
   const { run } = record;
   return run?.id === own.id

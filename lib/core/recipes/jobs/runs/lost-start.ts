@@ -23,10 +23,12 @@ export async function recordEndWithoutStart(
   return isChanged || (previous.last?.since === ended.last.since && previous.last.ended === ended.last.ended);
 }
 
+/** Returns the record with this end, or `undefined` if the record shows a run that may be newer. */
 function addEnd(record: JobRecord, ended: SettledRecord, isHeld: boolean): JobRecord | undefined {
   const { run, last, settled = -Infinity } = record;
   const { since } = ended.last;
-  // The clock of a new server can be behind, so only the lock proves that the record's run is not a current one.
+  // An earlier start time alone does not prove that the record's run is old, because the clock of a new server can be
+  // behind. This process must also still hold the lock.
   if (run && !(isHeld && run.since < since)) return undefined;
   if (last && last.since >= since) return undefined;
 

@@ -1,4 +1,6 @@
-// The steps that scheduled runs, forced runs and `once()` share, from the start of a run to the release of its lock.
+// The steps that scheduled runs, forced runs (`runNow()`) and `once()` share. Each of them takes the lock and writes
+// its start to the job record (see `job-record.ts`). `executeRun` then runs the callback, decides how the run has ended
+// (see `run-end.ts`), writes that to the record, and releases the lock.
 
 import type { RequestLimiter } from '../../../backend/request-limiter.js';
 import { LockLostError } from '../../../contract/errors.js';
@@ -18,6 +20,7 @@ import { isTickCommitted } from './tick-fence.js';
 /** A run whose start has been written to the job record. */
 export interface RecordedRun {
   readonly kind: RunKind;
+  /** When the run started, on the backend's clock. */
   readonly since: number;
   /** The stored text of the record with this start. */
   readonly text: string;
@@ -56,7 +59,7 @@ interface Execution {
   readonly lease: HeldLease;
   readonly run: RecordedRun;
   readonly writeOptions: RetryOptions;
-  /** See {@link refundAtShutdown}. */
+  /** The texts that the record has if no other run has changed it. See {@link refundAtShutdown}. */
   readonly ownTexts: ReadonlySet<string>;
   readonly lateMarker: LateMarker | undefined;
 }
@@ -147,7 +150,12 @@ async function recordEnd(execution: Execution, result: RunResult, endedAt: numbe
   return { ...result, failure: failure ?? { error: createLostError(lease, { completed: true, result: value }) } };
 }
 
-/** @returns whether the outcome is recorded, and no other run has repeated the tick */
+/**
+ * Replaces this run's start with its end. If the record has changed, merges the end into it: for a run with `maxHold`
+ * as in `late-runs.ts`, and otherwise only if the backend has lost the start (see `lost-start.ts`).
+ *
+ * @returns whether the outcome is recorded, and no other run has repeated the tick
+ */
 async function recordOutcome(execution: Execution, record: SettledRecord): Promise<boolean> {
   const { records, lease, run, writeOptions, ownTexts } = execution;
   lease.setLastStep('shutdown', undefined);

@@ -23,8 +23,9 @@ export interface RunFacts {
 }
 
 /**
- * If only a fencing check has noticed the loss of the lease, and the callback catches that error, the job fails with
- * StaleTokenError. A run that a deployment interrupts is taken over, even if the deployment changes the schedule.
+ * Decides what the end of a callback means for its tick or task. The first rule that applies wins. If only a fencing
+ * check has noticed the loss of the lease, and the callback catches that error, the job fails with StaleTokenError. A
+ * run that a deployment interrupts is taken over, even if the deployment changes the schedule.
  */
 export function decideRunEnd(kind: RunKind, facts: RunFacts): RunEnd {
   const { hasThrown, isTickCommitted, isRevoked, isLost, isStopped, mayHaveStoppedEarly } = facts;

@@ -8,12 +8,13 @@ import type { JobRuntime } from '../job-runtime.js';
 import { runOrBypass } from '../job-throttle.js';
 
 const MAX_HOST_LENGTH = 100;
-/** Anything else could be a message, and so contain personal data. */
+/** The form of an error's name or code that may be stored. Any other text could contain personal data. */
 const IDENTIFIER = /^[\w$.:-]{1,60}$/;
 
 /**
- * Writes the facts of one scheduled or forced run. Nothing but the job's status depends on them, so neither the callback nor
- * the release waits for them, and a failed write is only reported.
+ * Writes the facts of one scheduled or forced run (see `job-facts.ts`): which process runs it, and how it has ended.
+ * Nothing but the job's status depends on them, so neither the callback nor the release waits for them, and a failed
+ * write is only reported.
  */
 export class RunFactsWriter {
   readonly #origin: RunOrigin;

@@ -1,3 +1,9 @@
+/*
+ * A tick runs again if its process dies before it has recorded the end, even if its transaction has committed. A lock
+ * token cannot prevent a second commit, because the second run has a higher one. So a job's transaction also checks a
+ * fence whose token comes from the tick.
+ */
+
 import { createHash } from 'node:crypto';
 import { checkResult } from '../../../call/unfinished-result.js';
 import { StaleTokenError } from '../../../contract/errors.js';

@@ -13,19 +13,22 @@ const TIMER_DRIFT_MS = 1_000;
 /** What a process reads when a schedule starts. */
 export interface StartSnapshot extends JobRecordSnapshot {
   readonly facts: JobFacts;
-  /** How long the first attempt has waited for other jobs. */
+  /** How long the first read of the record has waited behind the requests of other jobs. */
   readonly throttledMs: number;
 }
 
-/** Each restart resets the timer of an interval, so a process may never live long enough to see it fire. */
+/**
+ * Returns how old a tick may be to be caught up by default. An interval has no limit: each restart resets its timer, so
+ * a process may never live long enough to see it fire.
+ */
 export function getDefaultCatchUpMs({ intervalMs }: Schedule): number {
   return intervalMs === undefined ? DEFAULT_CATCH_UP_MS : Infinity;
 }
 
 /**
- * Returns how long a starting process leaves an unsettled tick to the timers of other processes. The timer of an interval is
- * not aligned with the ticks, so the tick is only missed when a whole interval has passed since the last run. Until then, a
- * script that starts the application would take it from a healthy server.
+ * Returns how long a starting process leaves an unsettled tick to the timers of other processes. The timer of an
+ * interval is not aligned with the ticks, so the tick is only missed when a whole interval has passed since the last
+ * run. Without this delay, a script that starts the application would take the tick from a healthy server.
  */
 export function getIntervalDelayMs({ record, now }: StartSnapshot, schedule: Schedule, tick: number): number {
   const { intervalMs, hasAlignedTimer } = schedule;
@@ -37,7 +40,7 @@ export function getIntervalDelayMs({ record, now }: StartSnapshot, schedule: Sch
   return Math.max(0, lastStart + intervalMs + TIMER_DRIFT_MS - now);
 }
 
-/** Neither a pause nor the wait behind other jobs makes a tick older. */
+/** Returns how long the tick has been due. Neither a pause nor the wait behind other jobs makes a tick older. */
 export function getAge({ facts: { pause }, now, throttledMs }: StartSnapshot, tick: number): number {
   return pause && tick <= (pause.until ?? Infinity) ? pause.since - tick : now - throttledMs - tick;
 }

@@ -3,7 +3,8 @@
  * checks this when its timer starts or gets a new schedule, and then corrects the record:
  *
  * - `next` becomes the next tick of the new schedule, so that the job does not appear to be overdue.
- * - A tick that has only moved to a later time of the same day counts as settled, so that it is not caught up.
+ * - A tick that has only moved to a later time of the same day counts as settled, so that it is not caught up. If a
+ *   daily job has run at 03:00 and is then changed to 04:00, today's 04:00 is such a "moved" tick.
  *
  * The record is corrected under the job's lock, because any write during a run would make that run's final
  * compare-and-set fail. In a rolling deployment, the old processes overwrite the correction with each run. The process
@@ -107,7 +108,11 @@ export class RecordCorrector {
     }
   }
 
-  /** @param outdated the most recent snapshot that the other schedule wrote */
+  /**
+   * Corrects the record again whenever a process with the old schedule has overwritten it.
+   *
+   * @param outdated the most recent snapshot that the other schedule wrote
+   */
   async #watch(outdated: JobRecordSnapshot): Promise<void> {
     const { context, records, stopSignal } = this.job;
     if (stopSignal.aborted) return;

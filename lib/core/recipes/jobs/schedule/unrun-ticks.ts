@@ -44,7 +44,8 @@ export function reportUnrunTicks(
     if (newest !== undefined) context.telemetry.tick(label, what, newest, ticks.length, undefined);
   }
 
-  // A frequent job misses a few ticks in every restart.
+  // Only a cron job whose oldest missed tick is long past is logged, because a frequent job misses a few in every
+  // restart.
   const [oldest = tick] = missed;
 
   if (schedule.intervalMs === undefined && tick - oldest > DEFAULT_CATCH_UP_MS) {

@@ -17,7 +17,10 @@ interface CurrentRun {
   readonly lease: HeldLease;
   readonly tick: number;
   readonly leaveBehind: () => void;
-  /** The first tick that has become due during the run. It is only late, until a newer tick replaces it. */
+  /**
+   * The first tick that has become due during the run. It only waits. Ticks count as skipped once a newer one replaces
+   * it.
+   */
   waitingTick?: number;
 }
 
@@ -66,9 +69,11 @@ export class OpenRuns {
     }
   }
 
+  /** Returns why a new tick must keep waiting for the current run, or `undefined` if it may leave that run behind. */
   #findSkipCause(lease: HeldLease): SkipCause | 'withinMaxHold' | undefined {
     const { maxHoldMs } = lease.settings;
-    // A revocation ends a run by itself, unless the callback has returned, and its release waits for a nested call.
+    // A revoked run normally ends at once. It stays open only if its callback has returned, and its release waits for a
+    // nested call.
     const isRevoked = lease.revocationReason !== undefined && lease.holderState === 'ended';
     // The lease may have been lost earlier, for another reason than `maxHold`.
     const isOverdue = lease.context.clock.mono() - lease.grantedAt >= maxHoldMs;

@@ -20,10 +20,13 @@ interface PendingTick {
 
 type DueTick = Pick<PendingTick, 'tick' | 'work' | 'runInContext'>;
 
-/** The unsettled ticks of one job that this process is waiting for, oldest first. */
+/**
+ * The ticks of one job that were triggered in this process, and that no process has finished yet, oldest first.
+ * `TickRunner` settles them, which resolves or rejects the calls that have triggered them.
+ */
 export class PendingTicks {
   #ticks: PendingTick[] = [];
-  /** The tick of the latest run. Its callers wait for the result. */
+  /** The tick of the latest run. {@link dropSurplus} keeps it, because its callers wait for the result. */
   #chosenTick: number | undefined;
 
   get oldest(): number | undefined {

@@ -14,7 +14,10 @@ export class TimerState {
     return this.settings.isTimerStopped();
   }
 
-  /** Returns the work to enqueue for a call. If the timer is already stopped, the call comes from elsewhere, and may run. */
+  /**
+   * Returns the work to enqueue for a call of the job. If the timer is already stopped, the call cannot come from it.
+   * Such work is wrapped, so that {@link mayStart} recognises it and lets it run.
+   */
   accept(work: JobWork): JobWork {
     if (!this.isStopped()) return work;
 
