@@ -1,3 +1,5 @@
+/* Validates the options of `lead()`, a scheduled job and `once()`, and adds the settings that each of them fixes. */
+
 import { assertKnownOptions } from '../contract/option-checks.js';
 import { MAX_LEASE_MS } from '../contract/deadline.js';
 import { parseDuration } from '../contract/duration.js';

@@ -3,7 +3,10 @@ import { isLockError } from '../contract/errors.js';
 import type { HeldLease } from '../lease/held-lease.js';
 import { sleep } from '../time/retry.js';
 
-/** Requests a lock, and waits until it is granted, the signal aborts or `waitMs` (default: 24 h) has passed. */
+/**
+ * Requests the lock of a leader or a job, and waits until it is granted, the signal aborts or `waitMs` (default: 24 h)
+ * has passed. `isStandby` marks a wait to take over from the current holder, which `list()` leaves out.
+ */
 export type Candidacy = (
   signal: AbortSignal,
   options: { readonly waitMs?: number | undefined; readonly isStandby?: boolean },

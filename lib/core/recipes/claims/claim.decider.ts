@@ -13,7 +13,10 @@ export type ClaimOutcome =
   | { readonly claimed: true; readonly grant: Grant }
   | { readonly claimed: false; readonly grant: Grant | undefined };
 
-/** Decides each attempt of one `claim()` call, without I/O. */
+/**
+ * Decides each attempt of one `claim()` call, without I/O. `GrantStore` reads the key's stored grant, asks this class
+ * what to write, and repeats both if another call has written in between.
+ */
 export class ClaimDecider {
   #first: GrantSnapshot | undefined;
   /** The tokens that earlier attempts tried to write. Such a write may have been applied, and renewed since. */
@@ -30,8 +33,10 @@ export class ClaimDecider {
 
     const own = active?.owner === owner ? active : undefined;
 
-    // Concurrent calls of one owner share a write, or n calls would need n² attempts. A call accepts the first change
-    // only if it lasts long enough. It accepts any later one, whose writer has read the clock after this call did.
+    // Concurrent calls of one owner share a write, or n calls would need n² attempts. So this call accepts a grant that
+    // its owner has written since its first attempt. The first such write may be based on an older reading of the
+    // clock, and counts only if it lasts long enough. The writer of any later one has read the clock after this call
+    // did.
     if (own && (changeCount > 1 || (changeCount === 1 && own.endsAt >= first.now + ttlMs))) {
       return { result: { claimed: true, grant: own } };
     }

@@ -82,8 +82,9 @@ export class GrantStore {
   release(markKey: string, owner: string, ifToken?: bigint): Promise<boolean | undefined> {
     let own: Grant | undefined;
     return this.update(markKey, ({ active, expired, lastToken, now }) => {
-      // The write may have been applied and then overwritten by the next holder, possibly with the same owner, before
-      // its result arrived. A newer grant must stay. If it began before this one would have expired, this one was ended.
+      // `own` is the grant that an earlier attempt has tried to end. That write may have been applied, and then
+      // overwritten by the next holder, possibly with the same owner. The newer grant must stay. If it exists before
+      // `own` would have expired, `own` was ended.
       if (own && lastToken > own.token) return { result: now < own.endsAt };
       // An expired grant is overwritten too. Otherwise a renewal that read it in time could still bring it back.
       const grant = active ?? expired;
@@ -95,7 +96,7 @@ export class GrantStore {
   }
 }
 
-/** Returns the fencing token for a new grant. */
+/** Returns the fencing token for a new grant. It follows the clock, so it also increases after the mark has expired. */
 export function getNextToken({ lastToken, now }: GrantSnapshot): number {
   return Math.max(lastToken + 1, Math.floor(now * 1000));
 }

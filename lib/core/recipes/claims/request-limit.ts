@@ -9,8 +9,9 @@ const MAX_RUNNING = 32;
 export type LimitRequest = <T>(key: string, send: () => Promise<T>) => Promise<T>;
 
 /**
- * A request waits for as long as those ahead of it succeed. When one fails, all requests that have waited for longer than
- * the operation timeout fail too. Otherwise a backend that hangs would cost the last request many timeouts.
+ * Creates a limit on the requests for claims that are in flight. A request waits for as long as those ahead of it
+ * succeed. When one fails, all requests that have waited for longer than the operation timeout fail too. Otherwise a
+ * backend that hangs would cost the last request many timeouts.
  *
  * `getClaims()` has one limit, and the other claim methods share a second one.
  */

@@ -38,8 +38,9 @@ export function getOnceKeys(context: LockerContext, locker: object, key: string,
 }
 
 /**
- * `once()` is not reentrant, so it would wait for its own caller. That caller's lock already excludes the other spellings.
- * The lock of an event's publisher does not, because it can end before the listener's task.
+ * Whether the calling code holds the lower-case key. The task then keeps the given spelling, because `once()` is not
+ * reentrant, and would wait for its own caller. That caller's lock already excludes the other spellings. The lock of an
+ * event's publisher does not, because it can end before the listener's task.
  *
  * A task that calls itself is a mistake in any spelling, and is reported as one.
  */

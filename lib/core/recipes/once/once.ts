@@ -4,7 +4,7 @@
  * start, runs the callback, and records the completion before it releases the lock.
  *
  * - Only a callback that returns counts as done. If it throws or its process dies, the next caller runs it, with no
- *   limit on attempts. So it does if a shutdown has aborted a signal that the callback has read.
+ *   limit on attempts. The next caller also runs it if a shutdown has aborted a signal that the callback has read.
  * - Both writes are compare-and-set. If the lease was lost and another attempt has started, the completion is not
  *   recorded, and the caller gets a LockLostError.
  * - A key with an upper-case ID has a second lock and a second record. See `once-keys.ts`.
@@ -28,8 +28,8 @@ import { createLostError, executeRun, type RecordedRun, releaseUnlessStarted } f
 /** The time to live of the record of an unfinished run, so that abandoned keys do not accumulate. */
 const UNFINISHED_RECORD_TTL_MS = 30 * 24 * 60 * 60 * 1000;
 /**
- * How long a call keeps the main lock while it waits for that of the given spelling. The holder of that one may need the
- * main lock, and must get it well within the default `wait`.
+ * How long a call keeps the lock of the lower-case ("main") key while it waits for the lock of the caller's ("given")
+ * spelling. The holder of the given key may need the main key, and must get it well within the default `wait`.
  */
 const GIVEN_KEY_WAIT_MS = 5_000;
 
@@ -100,7 +100,7 @@ export class Once {
     const givenLease = await releaseUnlessStarted(lease, () => this.#acquireGivenKey(givenKey));
     if (!givenLease) return undefined;
 
-    // An operator sees both locks, and the task only the main one.
+    // An operator can revoke either lock, but the task has only the main lease, so that one must be revoked too.
     givenLease.onRevoked = () => lease.revokeGracefully(givenLease.revocationReason as string);
 
     try {

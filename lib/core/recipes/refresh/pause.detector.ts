@@ -5,8 +5,9 @@ import type { TimerQueue } from '../../time/timer-queue.js';
 const CHECKS_PER_THRESHOLD = 10;
 
 /**
- * Detects that the process has paused since the detector was created, because its timer did not fire. It reads the wall
- * clock, because the monotonic clock can stop while a virtual machine is frozen.
+ * Tells `refresh()` whether the process was frozen during a load, as on AWS Lambda between two requests. A gap of more
+ * than `thresholdMs` between two checks counts as such a pause. It reads the wall clock, because the monotonic clock
+ * can stop while a virtual machine is frozen.
  */
 export class PauseDetector {
   #checkedAt: number;

@@ -4,8 +4,9 @@ import { warn } from '../../warnings/warn.js';
 const MAX_KEYS = 1_000;
 
 /**
- * The keys whose values other processes load but this process cannot find in its cache. It loads them without waiting
- * for the lock.
+ * The keys of `refresh()` whose values other processes load, but this process cannot find in its cache. The cache is
+ * then not shared, so waiting for the lock is useless, and the process loads these keys without it. `CacheLoad` detects
+ * them.
  *
  * On ZooKeeper and a Redis quorum, a key is detected only if its load takes less than 45 % of the lease. On ZooKeeper,
  * a process that waits less than that for a dead holder can also add the key by mistake.
