@@ -5,7 +5,10 @@ import { MAX_KEY_BYTES } from './key.js';
 
 export const JOB_FACTS_SUFFIX = '#job-facts';
 
-/** A key that is too long is hashed. Its namespace stays, because a backend's access rules can depend on it. */
+/**
+ * Appends the suffix. If the result is too long, the key is hashed. Its namespace stays, because a backend's access
+ * rules can depend on it.
+ */
 export function toDerivedKey(fullKey: string, suffix: string): string {
   if (Buffer.byteLength(fullKey + suffix) <= MAX_KEY_BYTES) return fullKey + suffix;
 

@@ -1,5 +1,6 @@
 // Finds a resource that is locked under two keys: `ticket:19%3A30` from a template, and `ticket:19:30` from code that
-// does not escape. Only two calls that each lock one spelling are unsafe. A call that holds both excludes them all.
+// does not escape. The check warns if two calls each lock only one spelling, because they do not exclude each other. A
+// call that holds both is safe.
 //
 // An escaped key contains `%` and fits a template, so it is recognised at once, and its other spelling is watched from
 // then on. An unescaped key looks like any other, and its template may not have run yet. The latest keys are therefore

@@ -15,7 +15,10 @@ export interface HeldLock<Checker> {
   readonly context: { readonly order: Checker | undefined };
 }
 
-/** The innermost of the held locks. It refers to no lease, so a recorded call keeps none alive. */
+/**
+ * A "path" is the list of held locks. Each link is the innermost lock of its path, and `outer` has the rest. It refers
+ * to no lease, so a recorded call keeps none alive.
+ */
 export interface HeldPath<Checker> {
   readonly checker: Checker;
   readonly key: string;

@@ -1,4 +1,5 @@
-// A database finds one row by the upper-case and the lower-case form of a UUID or an ObjectId.
+// Finds the UUIDs and ObjectIds in a key, and converts their case. A database finds the same row by both forms of such
+// an ID, so both must give the same lock (see `key-spelling.ts`).
 //
 // Converting a further kind of ID changes its keys, so processes of the last release would no longer exclude current ones.
 
@@ -7,7 +8,7 @@ import { MAX_KEY_BYTES } from '../contract/key.js';
 const OBJECT_ID_LENGTH = 24;
 /** An upper-case digit with at least half of an ID before or after it. A quick test that rules out nearly all keys. */
 const POSSIBLE_ID = /[A-F](?:(?<=[\dA-Fa-f-]{12})|(?=[\dA-Fa-f-]{12}))/;
-/** Its digits are in upper case, and are no part of the ID beside it. */
+/** An escaped character, such as `%3A`. Its digits must stay in upper case, and are no part of an ID beside it. */
 const ESCAPE_SEQUENCE = /(%[\dA-F]{2})/;
 const ESCAPED_HYPHEN = '%2D';
 /** A UUID from a template such as `<shop>-<id>`, which escapes its hyphens. */

@@ -2,7 +2,9 @@ import { createPartEncoder } from './part.encoder.js';
 
 /** Bounds the memory of a program that creates templates at run time. */
 const MAX_USED_FORMATS = 1_000;
-/** By their literals. Process-wide, because a key is built without a Locker. */
+/**
+ * The formats that have built a key, for `escaping-check.ts`. Process-wide, because a key is built without a Locker.
+ */
 const usedFormats = new Map<string, KeyFormat>();
 
 /** The fixed text of a key template or of a `formatKey` literal, between which the escaped values go. */

@@ -1,4 +1,6 @@
 /*
+ * Keeps the error of a locked call that nobody awaits from ending the process:
+ *
  *     await locks.using('order:7', async () => {
  *       void locks.using('order:7', sendMail); // Times out, and nobody catches that.
  *       await exportOrder(); // Takes a minute.
