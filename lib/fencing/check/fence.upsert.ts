@@ -113,6 +113,11 @@ export function buildMysqlRead(table: string, fences: readonly FencingToken[], {
   return selects.length === 1 ? selects.join() : `(${selects.join(') UNION ALL (')})`;
 }
 
+/** Whether the SQL contains the columns that {@link buildPostgresUpsert} and {@link buildMysqlRead} return. */
+export function readsFences(sql: string): boolean {
+  return sql.includes(' AS id, backend, CAST(token AS ');
+}
+
 /** Makes one statement of several on MariaDB. It stops at the first error. */
 export function buildCompound(statements: readonly string[]): string {
   return `BEGIN NOT ATOMIC ${statements.join('; ')}; END`;

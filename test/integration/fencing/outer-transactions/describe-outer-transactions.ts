@@ -151,6 +151,16 @@ export function describeOuterTransactions(
     expect([await bank.balances(), warnings]).toEqual([[101, 100, 100], []]);
   });
 
+  it('does not count the fencing check of a separate transaction as a read', async () => {
+    await transaction((tx) =>
+      app.locks.using('account', async (lease) => {
+        await app.client.fenced(lease, () => app.client.pool.increment(1));
+        await tx.append(1);
+      }),
+    );
+    expect([await bank.balances(), await countOrders(), warnings]).toEqual([[101, 100, 100], 1, []]);
+  });
+
   it('commits after a permit', async () => {
     await transaction((tx) => app.locks.using('account', { permits: 2 }, () => deposit(tx)));
     expect([await bank.balances(), warnings]).toEqual([[101, 100, 100], []]);
