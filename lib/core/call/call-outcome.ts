@@ -43,8 +43,8 @@ function releaseOne(lease: InternalLease, { awaitRelease }: Settings): Promise<I
   // If reentrant calls are still running, the key is released after the last of them. The caller does not wait for
   // that.
   const { hasReentrantCalls } = lease;
-  const releasing = lease.release();
-  // A lease that is still live after `release()` is being verified with the backend, and may turn out to be lost.
+  const releasing = lease.releaseFromOutside();
+  // A lease that is still live after this call is being verified with the backend, and may turn out to be lost.
   const isAwaited = !hasReentrantCalls && (awaitRelease || lease.isLive);
   const outcome = releasing.then(
     ({ released }) => {

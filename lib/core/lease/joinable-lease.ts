@@ -33,15 +33,7 @@ export function isAwaitedByHolder(lease: InternalLease): boolean {
 
 /** Whether the current async context is a reentrant call on `lease`, at any depth. */
 export function isInsideReentrantCall(lease: InternalLease): boolean {
-  const isInside = searchHeld(({ leases }) => {
-    const own = findByKey(leases, 'storeKey', lease.storeKey);
-    if (!own) return undefined;
-    if (own.isNestedIn(lease)) return true;
-    // The search ends at a call that `lease` has joined. Otherwise each level of a recursion would search all levels above it.
-    return lease.isNestedIn(own) ? false : undefined;
-  });
-
-  return isInside ?? false;
+  return searchHeld((scope) => (hasJoined(scope, lease) ? scope : undefined)) !== undefined;
 }
 
 /** Whether the code of `scope` may join this lease of that scope. See `kept-scopes.ts` for the second condition. */
@@ -61,4 +53,8 @@ function holds({ leases }: LeaseScope, lease: InternalLease): boolean {
 /** Whether the current code produces the values of the scope's Observable or stream, which still has its lease. */
 function isInRunningSource(scope: LeaseScope): boolean {
   return scope.isUntraceable && hasLease(scope) && !isSubscriberOf(scope);
+}
+
+function hasJoined({ leases }: LeaseScope, lease: InternalLease): boolean {
+  return findByKey(leases, 'storeKey', lease.storeKey)?.isNestedIn(lease) === true;
 }

@@ -71,8 +71,8 @@ export const PLANTED_DEFECTS: readonly PlantedDefect[] = [
     defect: 'the release of a lost lease reports success',
     violation: 'succeeded although its lease had expired',
     plant: () => {
-      const release = Reflect.get(HeldLease.prototype, 'release');
-      jest.spyOn(HeldLease.prototype, 'release').mockImplementation(function (this: HeldLease) {
+      const release = Reflect.get(HeldLease.prototype, 'releaseFromOutside');
+      jest.spyOn(HeldLease.prototype, 'releaseFromOutside').mockImplementation(function (this: HeldLease) {
         return release.call(this).then(() => ({ released: true }));
       });
     },

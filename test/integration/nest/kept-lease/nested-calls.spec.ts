@@ -1,6 +1,7 @@
 // Nested calls of a method that resolves to an Observable, and of that Observable.
 
-import { concat, defer, lastValueFrom, of, toArray } from 'rxjs';
+import { concat, defer, lastValueFrom, type Observable, of, toArray } from 'rxjs';
+import { currentLease, type Lease } from 'nestjs-locked';
 import { captureWarnings } from '../../../support/capture-warnings.js';
 import { CALLS, compareLeases, KEY, KEY_SETS, type Method, readTokens, Shop, waitForEndOfIteration } from './shop.js';
 
@@ -79,4 +80,30 @@ describe.each(KEY_SETS)('with %s', (_title, keys) => {
     await shop.clock.advance(600);
     expect([await first, await nested]).toEqual([1, 2]);
   });
+});
+
+it('refuses a release that would wait for the subscriber of the Observable that calls it', async () => {
+  const shop = new Shop();
+  const shared = { mode: 'shared', reentrant: true } as const;
+  let offer!: (observable: Observable<unknown>) => void;
+  const offered = new Promise<Observable<unknown>>((resolve) => (offer = resolve));
+  let middle!: Lease;
+  let nested!: Promise<unknown>;
+  const { pay } = shop.define(async () => {
+    await new Promise<void>((onStarted) => {
+      nested = shop.locks.using(KEY, shared, async () => {
+        middle = currentLease();
+        await shop.locks.using(KEY, shared, async () => {
+          onStarted();
+          await lastValueFrom(await offered);
+        });
+      });
+    });
+    return defer(() => middle.release());
+  }, shared);
+
+  offer(await pay());
+
+  await expect(nested).rejects.toThrow('release() was called inside a reentrant call');
+  await shop.expectFreeAndClose();
 });
