@@ -46,8 +46,8 @@ export async function checkFences(fences: readonly FencingToken[], upsert: Upser
 }
 
 /**
- * A statement may change a row only once. The two tokens of a tick share a row, so each gets its own statement. Checked
- * together, only the higher one would count, and the tick could commit again.
+ * A statement may change a row only once. A job's tick has two tokens that share a row (see tick-fence.ts), so each
+ * gets its own statement. Checked together, only the higher one would count, and the tick could commit again.
  */
 function toBatches(fences: readonly FencingToken[]): FencingToken[][] {
   const batches: FencingToken[][] = [];
