@@ -19,7 +19,7 @@ const { setImmediate, setTimeout, clearTimeout } = timers;
 
 const MIN_PAUSE_MS = 1;
 const MAX_PAUSE_MS = 100;
-/** A pause is this share of the pauses before it. A call therefore joins at most that much later than it could have. */
+/** A pause is this share of the pauses before it. The oldest call therefore joins at most that much too late. */
 const PAUSE_SHARE = 0.25;
 /** The pause between two full rounds, for each call. It is about ten times the cost of a check. */
 const PAUSE_PER_CALL_MS = 0.2;

@@ -5,7 +5,7 @@
  *
  * | the error of                                   | is tolerated by                | and sets the exit code to 1 |
  * | ---------------------------------------------- | ------------------------------ | --------------------------- |
- * | a nested call that has waited for its holder   | `tolerateFailedCall`           | if that holder has ended    |
+ * | a nested call that has waited for its holder   | `tolerateFailedCall`           | if a lost holder has ended  |
  * | a nested call whose holder has given up        | `tolerateFailedCall`           | no                          |
  * | an `emitAsync()` that has stopped waiting      | `tolerateFailedCall`           | yes                         |
  * | a refusal in a fenced transaction              | `toTaskRefusal`                | no                          |

@@ -15,7 +15,7 @@
  *
  * | verdict    | meaning                                                              | the startup          |
  * | ---------- | -------------------------------------------------------------------- | -------------------- |
- * | `unlocked` | nothing in the subclass can lead to a lock                           | fails under `strict` |
+ * | `unlocked` | the override has certainly dropped the lock of the base method       | fails under `strict` |
  * | `suspect`  | the override shows no lock, but it may get one in another way        | logs a warning       |
  * | `harmless` | it keeps the lock, or it is a mock or a wrapper on the instance      | says nothing         |
  *

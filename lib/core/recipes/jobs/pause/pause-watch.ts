@@ -20,7 +20,7 @@ import type { TickTrigger } from '../job-settings.js';
 import type { JobWork } from '../ticks/pending-ticks.js';
 import { settleSkippedTicks } from './skipped-ticks.js';
 
-/** A job runs at most this long after another process has resumed it. */
+/** How often a process with a deferred tick checks whether another process has resumed the job. */
 const POLL_INTERVAL_MS = 5_000;
 
 /** The newest tick that this process has not run because of the pause. */
