@@ -40,6 +40,21 @@ describe('the allowed differences', () => {
     expect(differences.map((text) => text.split(' ')[0])).toEqual(parts);
   });
 
+  const refusal = { caught: { error: 'LockUsageError', message: 'fencing-prisma-setting' } };
+
+  it.each([
+    ['cover a call that fails and stores nothing', {}, []],
+    ['do not cover an earlier step that differs', { log: [{ close: 'requested' }, refusal] }, ['outcome', 'log']],
+    ['do not cover a call that succeeds', { outcome: own.outcome }, ['log']],
+    ['do not cover stored rows', stored, ['rows']],
+  ])('after Prisma has refused a setting, %s', (_, changes, parts) => {
+    const rows = structuredClone({ entries: [], accounts: [{ id: 1, balance: 100 }], orders: [] });
+    const refused = { ...fenced, rows, log: [{}, refusal], ...changes };
+    const comparison = { program: {}, own: { ...own, rows, log: [{}, {}] }, fenced: refused };
+    const differences = findDifferences(comparison, { client: 'Prisma with joined queries', url: 'postgres:' });
+    expect(differences.map((text) => text.split(' ')[0])).toEqual(parts);
+  });
+
   const aborted = { caught: { error: 'QueryFailedError', code: '25P02' } };
   const succeeded = {};
 

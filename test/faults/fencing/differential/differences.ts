@@ -162,7 +162,25 @@ export const ALLOWED_DIFFERENCES: readonly AllowedDifference[] = [
       isDeepStrictEqual(own.log.slice(0, own.nestFailedAt), fenced.log.slice(0, own.nestFailedAt)) &&
       !('returned' in fenced.outcome),
   },
+  {
+    name: 'a setting in a nested transaction of a joined Prisma client fails the call',
+    passage: {
+      page: 'docs/integrations/prisma.md',
+      heading: 'Row-level security',
+      phrase: 'in a nested `$transaction()` is refused',
+    },
+    ownEscapes: true,
+    applies: ({ own, fenced }, { client }) =>
+      client === 'Prisma with joined queries' && !('returned' in fenced.outcome) && isSameUntilSetting(own, fenced),
+  },
 ];
+
+/** Whether a setting was refused in the fenced transaction, and both logs are equal up to that refusal. */
+function isSameUntilSetting(own: Observation, fenced: Observation): boolean {
+  const errors = [...fenced.log.map(({ caught }) => caught), fenced.outcome];
+  const at = errors.findIndex((error) => error?.message?.includes('fencing-prisma-setting'));
+  return at >= 0 && isDeepStrictEqual(own.log.slice(0, at), fenced.log.slice(0, at));
+}
 
 /** Whether the logs differ, and no fenced query succeeds from the first difference on. */
 function refusesRemainingSteps(own: Observation, fenced: Observation): boolean {
