@@ -10,7 +10,7 @@ import { recursion } from './recursion/recursion.bench.js';
 import { redisContended } from './redis/contended.bench.js';
 import { redisNewKeys } from './redis/new-keys.bench.js';
 import { rushBenchmarks } from './rush/rush.bench.js';
-import { findNode20, sqlCpu } from './sql/cpu/cpu.bench.js';
+import { sqlCpu } from './sql/cpu/cpu.bench.js';
 import { fenceRoundTrips } from './sql/fenced/added-trips.bench.js';
 import { sqlNewProducts } from './sql/fenced/new-products.bench.js';
 import { sqlNewKeys } from './sql/new-keys.bench.js';
@@ -32,7 +32,6 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   'postgres-new-products': sqlNewProducts('postgres'),
   'mariadb-new-products': sqlNewProducts('mariadb'),
   'postgres-cpu': sqlCpu('postgres'),
-  'postgres-cpu-node-20': sqlCpu('postgres', findNode20),
   'mariadb-cpu': sqlCpu('mariadb'),
   'postgres-recursion': recursion(),
   'postgres-new-keys': sqlNewKeys('postgres'),

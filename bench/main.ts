@@ -32,7 +32,6 @@ const program: Command = new Command('npm run bench --')
   )
   .argument('[names...]', 'the benchmarks to run (default: all)')
   // scripts/bench.mjs handles this option.
-  .option('--node <major>', 'run on another version of Node, which is installed with micromamba')
   .option('--rounds <n>', 'rounds per benchmark', parsePositiveInteger, 5)
   .option('--seconds <n>', 'how long each case is measured per round', parsePositiveInteger, 2)
   .option('--all', 'show each case at every retry interval, not only at its best', false)

@@ -1,17 +1,16 @@
 // `npm run test:newest`: installs the newest NestJS packages, drivers and ORMs into a temporary copy of the working
 // tree, and runs the specs that depend on their internals. Takes the same arguments as `npm test`.
 import { DEPENDENT_SPECS, listUpgrades, UPGRADED_FOLDERS } from './support/newest-packages.mjs';
-import { runOnNode } from './support/other-node.mjs';
 import { main } from './support/script.mjs';
 import { readTestOptions } from './support/test-options.mjs';
 import { testWithPackages } from './support/test-with-packages.mjs';
 
 await main(async () => {
-  const { node, rest, selectsSpecs } = readTestOptions(process.argv.slice(2));
-  if (node !== undefined) return await runOnNode(node, ['scripts/newest.mjs', ...rest]);
+  const args = process.argv.slice(2);
+  const { selectsSpecs } = readTestOptions(args);
   return await testWithPackages({
     name: 'newest',
-    args: ['--all', ...(selectsSpecs ? [] : DEPENDENT_SPECS), ...rest],
+    args: ['--all', ...(selectsSpecs ? [] : DEPENDENT_SPECS), ...args],
     folders: UPGRADED_FOLDERS,
     listReplacements: listUpgrades,
     env: { ACCOUNTING_SEEDS: '1', DIFFERENTIAL_SEEDS: '2' },

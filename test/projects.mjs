@@ -45,14 +45,14 @@ export const PROJECTS = {
   package: {
     command: 'test:slow',
     folders: ['test/package', 'test/e2e'],
-    needs: ['redis', ...SQL, 'twemproxy', 'node-24', 'tools/checks'],
+    needs: ['redis', ...SQL, 'twemproxy', 'tools/checks'],
     serial: 'in a full run',
   },
 
   faults: {
     command: 'test:faults',
     folders: ['test/faults'],
-    needs: [...BACKENDS, ...FOREIGN_CLIENTS, 'rabbitmq', 'nats', 'mosquitto', 'pgbouncer', 'gcc', 'python', 'node-24'],
+    needs: [...BACKENDS, ...FOREIGN_CLIENTS, 'rabbitmq', 'nats', 'mosquitto', 'pgbouncer', 'gcc', 'python'],
     versions: [...CLIENTS, 'kafka', 'rabbitmq-4'],
   },
   harness: {
@@ -77,7 +77,7 @@ export const PROJECTS = {
   tools: {
     command: 'test:extras',
     tags: ['tools', 'mysql'],
-    needs: [...SQL, 'mysql', 'node-24', 'tools/clients', 'tools/mikro-orm-7.1', 'tools/typeorm-0.3', ...PRISMA],
+    needs: [...SQL, 'mysql', 'tools/clients', 'tools/mikro-orm-7.1', 'tools/typeorm-0.3', ...PRISMA],
     versions: CLIENTS,
   },
   kafka: { command: 'test:extras', tags: ['kafka'], needs: ['kafka', 'redis'] },

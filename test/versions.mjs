@@ -7,7 +7,6 @@
  * @property {string} [group]
  * @property {boolean} [isDefault] whether `npm test` has it
  * @property {string[]} [needs] what it adds to the `needs` of the projects that list it
- * @property {number} [node] the oldest version of Node on which Jest can load it
  * @property {Record<string, number | string>} [packages] major or minor versions that replace or add to those of package.json, in a temporary copy
  * @property {boolean} [keepsOtherPackages] whether the NestJS packages that `packages` does not list keep their version
  * @property {string} [tag] the tag of the specs that test it even if it is not selected
@@ -115,7 +114,6 @@ export const VERSIONS = {
     title: 'MikroORM 7',
     group: 'mikro-orm',
     needs: ['tools/clients'],
-    node: 24,
     specs: ['test/.*/fencing/.*mikro-orm', ...CLIENT_SPECS],
     // Each test of idle-turns, and one of event-publishers, has all clients.
     tests: 'MikroORM|joined methods that take turns|in the transaction of every client',
@@ -124,13 +122,11 @@ export const VERSIONS = {
     title: 'MikroORM 7.1',
     group: 'mikro-orm',
     needs: ['tools/mikro-orm-7.1'],
-    node: 24,
     specs: ['clients/mikro-orm/branches'],
   },
 
   'mongodb-8': {
     title: 'the MongoDB driver 8',
-    node: 24,
     specs: ['test/integration/backends/mongodb/', 'test/integration/fencing/clients/mongodb/'],
     packages: { mongodb: 8 },
     keepsOtherPackages: true,

@@ -24,21 +24,20 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       - run: npm run check
 
   test:
-    name: ${{ matrix.script }}, Node ${{ matrix.node }}
+    name: ${{ matrix.script }}
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     strategy:
       fail-fast: false
       matrix:
-        node: [20, 22, 24, 26]
         script: [test, 'test:slow', 'test:faults']
-    # The tests use the packages of Debian 12, such as Java 17 and Chromium, and need root to install them.
+    # The tests use the packages of Debian 12, such as PostgreSQL and Chromium, and need root to install them.
     container:
-      image: node:${{ matrix.node }}-bookworm
+      image: node:26-bookworm
       # --init collects the orphans of killed servers. With more than 4 GiB in /dev/shm, servers keep their data there.
       options: --init --shm-size=6g
     steps:
@@ -69,7 +68,7 @@ jobs:
           - --faults --project faults --with kafka,rabbitmq-4 /messages/
           - --extras --project prisma --with mysql
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init --shm-size=6g
     steps:
       - uses: actions/checkout@v5
@@ -87,7 +86,7 @@ jobs:
       matrix:
         project: [prisma, tools, kafka, mongodb, cassandra, extras]
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init --shm-size=6g
     steps:
       - uses: actions/checkout@v5

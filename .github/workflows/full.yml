@@ -6,10 +6,6 @@ on:
   workflow_dispatch:
   workflow_call:
     inputs:
-      nodes:
-        description: The major versions of Node, as a JSON array.
-        type: string
-        required: true
       scripts:
         description: The npm scripts to run besides the projects, as a JSON array.
         type: string
@@ -27,7 +23,6 @@ env:
   LOCKED_SEED: ${{ inputs.seed }}
 
 jobs:
-  # The results of these do not depend on the version of Node.
   script:
     name: ${{ matrix.script }}
     runs-on: ubuntu-24.04
@@ -37,7 +32,7 @@ jobs:
       matrix:
         script: ${{ fromJSON(inputs.scripts || '["check", "mutants", "test:nestjs-11"]') }}
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init --shm-size=6g
     steps:
       - uses: actions/checkout@v5
@@ -47,16 +42,15 @@ jobs:
       - run: npm run ${{ matrix.script }}
 
   project:
-    name: ${{ matrix.project }}, Node ${{ matrix.node }}
+    name: ${{ matrix.project }}
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     strategy:
       fail-fast: false
       matrix:
-        node: ${{ fromJSON(inputs.nodes || '[20, 22, 24, 26]') }}
         project: [main, slow, package, faults, harness, timing, prisma, tools, kafka, mongodb, cassandra, extras]
     container:
-      image: node:${{ matrix.node }}-bookworm
+      image: node:26-bookworm
       options: --init --shm-size=6g
     steps:
       - uses: actions/checkout@v5

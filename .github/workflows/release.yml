@@ -35,7 +35,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       - name: Check the tag, and read its section of the changelog
         run: node scripts/release-notes.mjs "$GITHUB_REF_NAME" > notes.md
       - run: npm run audit
@@ -60,7 +60,6 @@ jobs:
     needs: pack
     uses: ./.github/workflows/full.yml
     with:
-      nodes: '[24]'
       scripts: '["mutants"]'
       seed: '1'
 
@@ -69,7 +68,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init --shm-size=6g
     steps:
       - uses: actions/checkout@v5
@@ -89,11 +88,11 @@ jobs:
     steps:
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       - uses: actions/download-artifact@v8
         with:
           name: release
-      # Trusted publishing needs npm 11.5.1 or newer, which Node 24 includes.
+      # Trusted publishing needs npm 11.5.1 or newer, which Node 26 includes.
       - name: Publish, unless this tarball was published by hand
         run: |
           integrity="sha512-$(openssl dgst -sha512 -binary ./nestjs-locked-*.tgz | base64 -w0)"

@@ -15,8 +15,3 @@ export function formatEffect(ratio: Spread): string {
   const { min, max } = roundRatio(ratio);
   return `no difference measured (${min}–${max})`;
 }
-
-/** Whether two ratios say different things: only one of them is an effect, or their ranges do not overlap. */
-export function areDifferent(first: Spread, second: Spread): boolean {
-  return isEffect(first) !== isEffect(second) || first.min > second.max || second.min > first.max;
-}

@@ -6,7 +6,7 @@ import { readResult } from './results.js';
 /** Shows the steepest use of each group, and every other use that grows too much. */
 export function renderGrowth(): string {
   const result = readResult(GROWTH);
-  if (!result) return `To fill in this table, run \`npm run bench -- --node 24 --report ${GROWTH}\`.`;
+  if (!result) return `To fill in this table, run \`npm run bench -- --report ${GROWTH}\`.`;
 
   const uses = result.rows.map(({ case: label }) => {
     const [group = '', name = ''] = label.split(/: (.*)/);

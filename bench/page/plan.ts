@@ -47,7 +47,6 @@ export const PLAN: readonly PlanEntry[] = [
   // These two locks are faster on the driver than on TypeORM.
   entry('postgres-new-products', { seconds: 2, without: ['pg_advisory_xact_lock, TypeORM', 'SET NX, TypeORM'] }),
   entry('postgres-cpu', { rounds: 11, seconds: 2 }),
-  entry('postgres-cpu-node-20', { rounds: 11, seconds: 2 }),
   entry('postgres-new-keys'),
   entry('mariadb-new-keys'),
   entry('sqlite-uncontended', { packages: ['better-sqlite3'] }),

@@ -11,8 +11,7 @@ import {
 } from '../sql/fenced/case-names.js';
 import { ALONE_METRICS, CASES } from '../sql/sale/names.js';
 import { getSpread, listValues, type Spread } from '../support/samples.js';
-import { getCase, getRatio, LOCKED } from './comparisons.js';
-import { areDifferent } from './effect.js';
+import { getCase, LOCKED } from './comparisons.js';
 
 export interface SummaryRow {
   /** What the application does. Empty if the row compares the one above with another baseline. */
@@ -66,21 +65,13 @@ function listModuleRows(): SummaryRow[] {
   ];
 }
 
-/** Node 20 gets a row only if its ratio differs. */
-function listReadRows(): SummaryRow[] {
-  const comparison = { metric: CPU_METRICS.read, baseline: SET_NX, subject: LOCKED };
-  const createRow = (label: string, benchmark: string): SummaryRow => ({
-    label,
+function createReadRow(): SummaryRow {
+  return {
+    label: 'A read without a lock',
     comparedWith: 'NestJS alone',
     unit: CPU,
-    ...listRounds(benchmark, CPU_METRICS.read, SET_NX),
-  });
-
-  const rows = [createRow('A read without a lock', 'postgres-cpu')];
-  const current = getRatio({ benchmark: 'postgres-cpu', ...comparison });
-  const onNode20 = getRatio({ benchmark: 'postgres-cpu-node-20', ...comparison });
-  if (areDifferent(current, onNode20)) rows.push(createRow('The same on Node 20', 'postgres-cpu-node-20'));
-  return rows;
+    ...listRounds('postgres-cpu', CPU_METRICS.read, SET_NX),
+  };
 }
 
 function listRouteRows(): SummaryRow[] {
@@ -141,5 +132,5 @@ function listSaleRows(): SummaryRow[] {
 }
 
 export function listSummaryRows(): SummaryRow[] {
-  return [...listModuleRows(), ...listReadRows(), ...listRouteRows(), ...listFreeLockRows(), ...listSaleRows()];
+  return [...listModuleRows(), createReadRow(), ...listRouteRows(), ...listFreeLockRows(), ...listSaleRows()];
 }

@@ -80,13 +80,13 @@ export async function waitForOutput<Output>(
 /**
  * Like {@link runInChild}, but returns the process. The caller handles its messages and must end it.
  *
- * @param node the executable of Node, and its flags
+ * @param node the flags of Node
  */
 export function startChild<Input>(
   module: string,
   work: Work<Input, unknown>,
   input: Input,
-  node: Pick<ForkOptions, 'execPath' | 'execArgv'> = {},
+  node: Pick<ForkOptions, 'execArgv'> = {},
 ): ChildProcess {
   const entry = join(getChildFolder(), 'support/child.entry.js');
   // Results can contain typed arrays, which need the advanced serialisation.

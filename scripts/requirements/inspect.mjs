@@ -3,7 +3,6 @@ import { PROGRAMS } from '../../test/support/servers/debian-programs.mjs';
 import { download, DOWNLOADS, isDownloaded } from '../../test/support/servers/downloads.mjs';
 import { findProgram, locate } from '../../test/support/servers/locate.mjs';
 import { installTools, areToolsInstalled } from '../support/install-tools.mjs';
-import { installNode, isNodeInstalled } from '../support/other-node.mjs';
 
 /**
  * @typedef {object} Inspection What this machine lacks of one requirement.
@@ -40,11 +39,6 @@ function inspectDownload(name, env) {
   return { install, ...inspectPrograms(install ? [PROGRAMS.java, PROGRAMS.maven] : [PROGRAMS.java], env) };
 }
 
-function inspectNode(major) {
-  if (Number.parseInt(process.versions.node) >= major || isNodeInstalled(major)) return {};
-  return { install: () => installNode(major), needsMicromamba: true };
-}
-
 /** Returns the Debian packages that a requirement consists of, or that its download needs. */
 export function listPackages(name) {
   if (DOWNLOADS[name]?.installer === 'mvn') return [...PROGRAMS.java.packages, ...PROGRAMS.maven.packages];
@@ -57,7 +51,6 @@ export function inspect(name, env) {
   if (name in PROGRAMS) return inspectPrograms([PROGRAMS[name]], env);
   if (name in PYTHON_MODULES) return inspectPythonModule(PYTHON_MODULES[name], env);
   if (name in DOWNLOADS) return inspectDownload(name, env);
-  if (name === 'node-24') return inspectNode(24);
   const folder = name.slice('tools/'.length);
   return areToolsInstalled(folder) ? {} : { install: () => installTools(folder) };
 }

@@ -1,13 +1,10 @@
 // Import this module first, so that an unsupported Node version gets a clear message before other code runs.
-const MIN_VERSION = [20, 19];
+const MIN_MAJOR = 26;
 
 /** Returns an error message if the Node version is too old, or `undefined`. */
 export function checkNodeVersion(version) {
-  const [major, minor] = version.split('.').map(Number);
-  const isSupported = major > MIN_VERSION[0] || (major === MIN_VERSION[0] && minor >= MIN_VERSION[1]);
-  return isSupported
-    ? undefined
-    : `nestjs-locked needs Node ${MIN_VERSION.join('.')} or newer; this is Node ${version}.`;
+  if (Number.parseInt(version) >= MIN_MAJOR) return undefined;
+  return `nestjs-locked needs Node ${MIN_MAJOR} or newer; this is Node ${version}.`;
 }
 
 const message = checkNodeVersion(process.versions.node);

@@ -19,9 +19,7 @@ export function testInCopy(name, args) {
 
 /** Runs all rounds of a version's specs in a separate command, and returns its outcomes. */
 export async function testSeparately(name) {
-  const { node } = VERSIONS[name];
   const args = ['scripts/test.mjs', '--all', '--only', name, '--with', DATABASES.join(',')];
-  if (node !== undefined) args.push('--node', String(node));
   const folder = mkdtempSync(join(tmpdir(), 'nestjs-locked-outcome-'));
   try {
     const file = join(folder, name);

@@ -12,19 +12,16 @@ export const VERSION_NAMES = Object.keys(VERSIONS);
  * Returns the names of the versions that a run tests.
  *
  * @param {string} [selection] the value of `--with` or LOCKED_WITH
- * @throws ScriptError if a name is unknown, or needs a newer Node
+ * @throws ScriptError if a name is unknown, or the selection has several versions of NestJS
  */
-export function selectVersions(selection = '', nodeMajor = Number.parseInt(process.versions.node)) {
-  const fitsNode = (name) => (VERSIONS[name].node ?? 0) <= nodeMajor;
-  if (selection === 'all') return VERSION_NAMES.filter((name) => fitsNode(name) && !VERSIONS[name].packages);
+export function selectVersions(selection = '') {
+  if (selection === 'all') return VERSION_NAMES.filter((name) => !VERSIONS[name].packages);
 
   const named = [...new Set(selection.split(','))].filter(Boolean);
   for (const name of named) {
     if (!VERSION_NAMES.includes(name)) {
       throw new ScriptError(`Unknown version "${name}". Use "all" alone, or any of: ${VERSION_NAMES.join(', ')}.`, 2);
     }
-    const { title, node } = VERSIONS[name];
-    if (!fitsNode(name)) throw new ScriptError(`${title} needs a newer Node. Use npm test -- --node ${node}.`, 2);
   }
   if (named.filter((name) => VERSIONS[name].group === 'nestjs').length > 1) {
     throw new ScriptError('A run can have only one version of NestJS.', 2);

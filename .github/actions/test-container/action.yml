@@ -9,7 +9,7 @@ runs:
       shell: bash
       run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
 
-    - name: Install micromamba for MySQL, MongoDB and other Node versions
+    - name: Install micromamba for the servers that Debian lacks, such as MySQL and MongoDB
       uses: mamba-org/setup-micromamba@v3
       with:
         micromamba-binary-path: /usr/local/bin/micromamba

@@ -3,13 +3,12 @@
  * process for all rounds. The processes share the servers, and only one of them works at a time.
  */
 
-import { type ChildProcess, execFileSync } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import type { SqlEngine } from '../../../test/support/servers/sql-engines.js';
 import { withRedis } from '../../redis/with-redis.js';
 import type { Benchmark, Metrics } from '../../support/benchmark.js';
 import { getChildFolder, receive, startChild, stopChild } from '../../support/child.js';
 import { assertNoViolations, NESTJS_LOCKED } from '../../support/subject.js';
-import { recordVersion } from '../../support/versions.js';
 import { CPU_METRICS, SET_NX } from '../fenced/case-names.js';
 import type { Urls } from '../fenced/sellers.js';
 import { countWrongStocks, createTables } from '../fenced/stock.js';
@@ -28,11 +27,7 @@ class Contest {
   readonly #children = new Map<string, ChildProcess>();
   readonly #sales: (readonly number[])[] = [];
 
-  /** @param node the executable that runs the applications */
-  constructor(
-    private readonly urls: Urls,
-    private readonly node: string,
-  ) {}
+  constructor(private readonly urls: Urls) {}
 
   async measure(lock: ShopOptions['lock'], ms: number): Promise<Metrics> {
     const key = `${lock} ${getChildFolder()}`;
@@ -51,7 +46,7 @@ class Contest {
   }
 
   async #start(key: string, lock: ShopOptions['lock']): Promise<ChildProcess> {
-    const child = startChild('sql/cpu/cpu.work', serveBatches, { ...this.urls, lock }, { execPath: this.node });
+    const child = startChild('sql/cpu/cpu.work', serveBatches, { ...this.urls, lock });
     this.#children.set(key, child);
     process.stderr.write(`    warming up process ${String(child.pid)} …\n`);
     await receive(child);
@@ -70,15 +65,7 @@ class Contest {
   }
 }
 
-/** Returns the executable that `npm run bench` has installed. */
-export function findNode20(): string {
-  const node = process.env['BENCH_NODE_20'];
-  if (!node) throw new Error('BENCH_NODE_20 is not set. Run this benchmark with npm run bench.');
-  return node;
-}
-
-/** @param findNode returns the executable that runs the applications */
-export function sqlCpu(engine: SqlEngine, findNode = (): string => process.execPath): Benchmark {
+export function sqlCpu(engine: SqlEngine): Benchmark {
   let contest: Contest;
   return {
     name: `${ENGINE_NAMES[engine]}, the CPU time of a NestJS application: ${String(PRODUCTS.length)} callers on distinct keys`,
@@ -89,10 +76,8 @@ export function sqlCpu(engine: SqlEngine, findNode = (): string => process.execP
     around: (runRounds) =>
       withRedis(({ url: redisUrl }) =>
         withSqlServer(engine, async (url) => {
-          const node = findNode();
-          recordVersion('Node', execFileSync(node, ['--version']));
           await createTables(url, PRODUCTS.length);
-          contest = new Contest({ url, redisUrl }, node);
+          contest = new Contest({ url, redisUrl });
           try {
             await runRounds();
           } finally {

@@ -16,15 +16,13 @@ import {
 } from '@nestjs/common';
 import { BaseExceptionFilter, NestFactory } from '@nestjs/core';
 import { ExpressAdapter } from '@nestjs/platform-express';
+import { FastifyAdapter } from '@nestjs/platform-fastify';
 import { type Observable, of } from 'rxjs';
 import { LockAbortedError, Locked, LockModule, LockService, memory, UseLock } from 'nestjs-locked';
 import { getLocker } from '../../../lib/nest/service/lock.service.js';
 import { Gate } from '../../support/gate.js';
-import { loadFastify } from '../../support/jest/load-fastify.js';
 import { until } from '../../support/nest/application.js';
 import { overHttp1, overHttp2, UNANSWERED } from './cancelled-requests.js';
-
-const { FastifyAdapter } = await loadFastify();
 
 type Stage = 'middleware' | 'guard' | 'interceptor' | 'pipe' | 'handler';
 

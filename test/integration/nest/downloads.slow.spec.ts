@@ -8,15 +8,13 @@ import { createGzip } from 'node:zlib';
 import { Controller, Get, type INestApplication, Injectable, Module, Res, StreamableFile } from '@nestjs/common';
 import { type AbstractHttpAdapter, NestFactory } from '@nestjs/core';
 import { ExpressAdapter } from '@nestjs/platform-express';
+import { FastifyAdapter } from '@nestjs/platform-fastify';
 import { lastValueFrom, type Observable, of } from 'rxjs';
 import request from 'supertest';
 import { Locked, LockModule, LockService, memory } from 'nestjs-locked';
 import { Gate } from '../../support/gate.js';
-import { loadFastify } from '../../support/jest/load-fastify.js';
 import { until } from '../../support/nest/application.js';
 import { overHttp1, overHttp2, UNANSWERED } from './cancelled-requests.js';
-
-const { FastifyAdapter } = await loadFastify();
 
 /** A stream that stays open until the test ends it. */
 let source: Readable;

@@ -11,7 +11,7 @@ const CONFIG = 'server.properties';
 
 /** Starts a single Kafka node in KRaft mode. Debian has no Kafka, so its JAR files come from Maven Central. */
 export async function startKafka(): Promise<Broker> {
-  // KafkaJS 2.2 sets a timer to minus the current time, which newer versions of Node report.
+  // KafkaJS 2.2 sets a timer to minus the current time, which Node reports.
   allowWarnings(/^TimeoutNegativeWarning -\d{13} /);
   const jars = await download('kafka');
   const [controllerPort = 0] = await freePorts(1);

@@ -28,10 +28,7 @@ export function sqliteDriver(name: SqliteDriverName = DEFAULT_SQLITE_DRIVER): ty
   return (name === 'libsql' ? Libsql : require(name)) as typeof BetterSqlite3;
 }
 
-/** Node 20 has no `node:sqlite`. A spec in test/faults/sqlite then runs those cases on a newer Node version. */
-export const SQLITE_ENGINES: readonly SqliteEngineName[] = nodeSqlite()
-  ? [...SQLITE_DRIVER_NAMES, 'node:sqlite']
-  : SQLITE_DRIVER_NAMES;
+export const SQLITE_ENGINES: readonly SqliteEngineName[] = [...SQLITE_DRIVER_NAMES, 'node:sqlite'];
 
 export function sqliteEngine(name: SqliteEngineName): SqliteEngine {
   const engine = name === 'node:sqlite' ? nodeSqlite() : createDriverEngine(sqliteDriver(name));

@@ -164,14 +164,8 @@ export const queueFaults: Faults = {
   'a waiter is dropped after waiting for one lease': {
     fault: queueFault((queue) => ({
       acquire: (request) => {
-        // Do not use AbortSignal.timeout: inside AbortSignal.any, Node 20 garbage-collects it and it never fires.
-        const cancellation = new AbortController();
-        const cancel = (): void => {
-          cancellation.abort();
-        };
-        request.signal.addEventListener('abort', cancel);
-        setTimeout(cancel, request.leaseMs).unref();
-        return queue.acquire({ ...request, signal: cancellation.signal });
+        const signal = AbortSignal.any([request.signal, AbortSignal.timeout(request.leaseMs)]);
+        return queue.acquire({ ...request, signal });
       },
     })),
     rules: ['a waiter stays in the queue for longer than its own lease'],

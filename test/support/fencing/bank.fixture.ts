@@ -1,4 +1,3 @@
-import { jest } from '@jest/globals';
 import { fenceTableDdl } from '../../../lib/fencing/index.js';
 import { type Query, withSql } from '../clients/with-sql.js';
 import { startMysql } from '../servers/mysql-server.js';
@@ -64,15 +63,6 @@ export function listOtherDrivers(engine: Engine): string[] {
   return isSelected('other-drivers') ? OTHER_DRIVERS[engine] : [];
 }
 
-/** nestjs-cls calls `require()` on the ES modules of NestJS, which Jest supports only from Node 24.9. */
-export async function allowRequireOfNest(): Promise<void> {
-  const internals = ['errors/exceptions/unknown-dependencies.exception', 'injector/injector'];
-  for (const name of ['@nestjs/common', '@nestjs/core', ...internals.map((path) => `@nestjs/core/${path}`)]) {
-    const module: unknown = await import(name);
-    jest.doMock(name, () => module);
-  }
-}
-
 /** Starts a database with the tables of `useBank()`, all empty. */
 export async function startBank(engine: Engine, otherTables: Readonly<Record<string, string>>) {
   const tables = {
@@ -80,7 +70,6 @@ export async function startBank(engine: Engine, otherTables: Readonly<Record<str
     accounts: 'CREATE TABLE accounts (id int PRIMARY KEY, balance int NOT NULL)',
     ...otherTables,
   };
-  await allowRequireOfNest();
   if (engine === 'mysql') {
     const server = await startMysql();
     for (const ddl of Object.values(tables)) await withSql(server.url, (query) => query(ddl));

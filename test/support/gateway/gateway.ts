@@ -2,9 +2,9 @@ import type { Server } from 'node:http';
 import { Controller, Get, type INestApplication, Module, type ModuleMetadata, Param } from '@nestjs/common';
 import { APP_FILTER, NestFactory } from '@nestjs/core';
 import { ExpressAdapter } from '@nestjs/platform-express';
+import { FastifyAdapter } from '@nestjs/platform-fastify';
 import { LockModule, memory, RemoteLockErrorFilter } from 'nestjs-locked';
 import request from 'supertest';
-import { loadFastify } from '../jest/load-fastify.js';
 import { createFailingHandler, FAILURES } from './failures.js';
 import type { Ship } from './worker.js';
 
@@ -42,7 +42,7 @@ export async function startGateway(ship: Ship, options: GatewayOptions = {}): Pr
   @Module({ imports, providers, controllers: [GatewayController] })
   class GatewayModule {}
 
-  const Adapter = platform === 'Fastify' ? (await loadFastify()).FastifyAdapter : ExpressAdapter;
+  const Adapter = platform === 'Fastify' ? FastifyAdapter : ExpressAdapter;
   const app = await NestFactory.create<INestApplication<Server>>(GatewayModule, new Adapter(), {
     logger: false,
     abortOnError: false,

@@ -1,4 +1,4 @@
-import { areDifferent, formatEffect } from '../../../bench/page/effect.js';
+import { formatEffect } from '../../../bench/page/effect.js';
 import { renderSummary } from '../../../bench/page/summary-block.js';
 import { getSpread } from '../../../bench/support/samples.js';
 
@@ -24,14 +24,4 @@ it('the summary shows no gain when noise makes the library look cheaper than the
   };
 
   expect(renderSummary([row])).toContain('| A route | NestJS | µs | 400 | 400 | no difference measured (0.80–1.20) |');
-});
-
-it.each([
-  { first: [0.9, 1.1], second: [0.95, 1.3], expected: false },
-  { first: [1.1, 1.3], second: [1.2, 1.4], expected: false },
-  { first: [0.9, 1.2], second: [1.1, 1.3], expected: true },
-  { first: [1.1, 1.2], second: [1.3, 1.4], expected: true },
-])('the ranges $first and $second differ: $expected', ({ first, second, expected }) => {
-  expect(areDifferent(getSpread(first), getSpread(second))).toBe(expected);
-  expect(areDifferent(getSpread(second), getSpread(first))).toBe(expected);
 });

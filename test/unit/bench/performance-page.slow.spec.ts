@@ -16,7 +16,7 @@ it.each(PLAN)('the raw results of $name have all rounds', ({ name, rounds }) => 
   expect(readResult(name)?.rounds).toBeGreaterThanOrEqual(rounds);
 });
 
-it('no raw result is from an earlier minor version (measure again with `npm run bench -- --node 24 --report`)', () => {
+it('no raw result is from an earlier minor version (measure again with `npm run bench -- --report`)', () => {
   const getMinorVersion = (version = ''): string => version.split('.').slice(0, 2).join('.');
   const current = getMinorVersion(readOwnVersion());
 

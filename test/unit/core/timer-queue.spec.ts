@@ -111,7 +111,7 @@ describe('TimerQueue', () => {
         setImmediate(() => fired.push('read'));
         process.nextTick(() => {
           for (const end = performance.now() + 3; performance.now() < end;);
-          // Setting a timer updates the event loop's time. Node 20 then runs newly due timers without polling first.
+          // Setting a timer updates the event loop's time. Node may then run newly due timers without polling first.
           setTimeout(() => undefined, 10);
         });
       });

@@ -20,7 +20,7 @@ describe('withTimeout', () => {
     await expect(withTimeout(never, 1, { onTimeout: fail })).rejects.toBe(error);
   });
 
-  // On Node 22 and later, a negative delay causes a warning, which fails this spec.
+  // A negative delay causes a warning, which fails this spec.
   it('times out without a warning if its deadline has passed', async () => {
     await expect(withTimeout(never, -5, { onTimeout: () => 'late' })).resolves.toBe('late');
   });

@@ -13,11 +13,11 @@ describe('npm start', () => {
     });
   });
 
-  it.each(['18.20.4', '20.18.3', '16.0.0'])('rejects Node %s with a one-line message', (version) => {
-    expect(checkNodeVersion(version)).toBe(`nestjs-locked needs Node 20.19 or newer; this is Node ${version}.`);
+  it.each(['8.17.0', '24.16.0', '25.9.0'])('rejects Node %s with a one-line message', (version) => {
+    expect(checkNodeVersion(version)).toBe(`nestjs-locked needs Node 26 or newer; this is Node ${version}.`);
   });
 
-  it.each(['20.19.0', '20.20.2', '22.0.0', '26.1.0'])('accepts Node %s', (version) => {
+  it.each(['26.0.0', '26.1.0', '27.0.0'])('accepts Node %s', (version) => {
     expect(checkNodeVersion(version)).toBeUndefined();
   });
 

@@ -9,16 +9,12 @@ const read = (line: string) => readTestOptions(line.split(' ').filter(Boolean), 
 
 describe('the arguments of npm test', () => {
   it.each([
-    ['', { node: undefined, rest: [], command: 'test', selectsSpecs: false, filtersByName: false, jestArgs: [] }],
-    ['--slow', { rest: ['--slow'], command: 'test:slow', jestArgs: [] }],
+    ['', { command: 'test', selectsSpecs: false, filtersByName: false, jestArgs: [] }],
+    ['--slow', { command: 'test:slow', jestArgs: [] }],
     ['--faults -w 3', { command: 'test:faults', selectsSpecs: false, jestArgs: ['-w', '3'] }],
     ['--all --project=timing', { command: 'test:all', project: 'timing', jestArgs: [] }],
-    [
-      '--node 24 test/unit -t x',
-      { node: '24', selectsSpecs: true, filtersByName: true, rest: ['test/unit', '-t', 'x'] },
-    ],
-    ['--all --node 26', { node: '26', rest: ['--all'], command: 'test:all', jestArgs: [] }],
-    ['--all', { selection: 'all' }],
+    ['test/unit -t x', { selectsSpecs: true, filtersByName: true, jestArgs: ['test/unit', '-t', 'x'] }],
+    ['--all', { command: 'test:all', selection: 'all', jestArgs: [] }],
     ['--all --backend sqlite', { selection: 'better-sqlite3' }],
     ['--all --with prisma-6', { selection: 'prisma-6', selectsSpecs: false }],
     ['--only mikro-orm-7 --with postgres', { selection: 'mikro-orm-7,postgres', filtersByName: true }],
@@ -29,9 +25,6 @@ describe('the arguments of npm test', () => {
   });
 
   it.each([
-    ['--node', /--node needs a version, such as 24/],
-    ['--node latest', /--node needs a version, such as 24/],
-    ['--node ../24', /--node needs a version, such as 24/],
     ['--project', /one of these names: main\./],
     ['--slow --project main', /one of these names: slow, package\./],
     ['--project main --project slow', /only once/],

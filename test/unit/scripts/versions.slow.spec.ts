@@ -10,23 +10,22 @@ describe('the versions of a run', () => {
     ['mikro-orm-7,postgres', ['nestjs-12', 'mikro-orm-7', 'postgres']],
     ['nestjs-11', ['nestjs-11', 'mikro-orm-6', 'postgres', 'mariadb']],
   ])('for "%s" are %j', (selection, names) => {
-    expect(selectVersions(selection, 24)).toEqual(names);
+    expect(selectVersions(selection)).toEqual(names);
   });
 
   it.each([
     ['prisma-5', /Unknown version "prisma-5".*prisma-6/],
     ['all,mysql', /Use "all" alone/],
-    ['mikro-orm-7', /--node 24/],
     ['nestjs-11,nestjs-12', /only one version of NestJS/],
-  ])('cannot be "%s" on Node 20', (selection, message) => {
-    expect(() => selectVersions(selection, 20)).toThrow(message);
+  ])('cannot be "%s"', (selection, message) => {
+    expect(() => selectVersions(selection)).toThrow(message);
   });
 
   it('omit from "all" only those that test:all can run separately', () => {
-    const omitted = VERSION_NAMES.filter((name) => !selectVersions('all', 20).includes(name));
-    expect(omitted).toContain('mikro-orm-7');
+    const omitted = VERSION_NAMES.filter((name) => !selectVersions('all').includes(name));
+    expect(omitted).toContain('nestjs-11');
     expect(omitted.filter((name) => !VERSIONS[name]?.specs)).toEqual([]);
-    expect(selectVersions('all', 24)).toContain('mikro-orm-7');
+    expect(selectVersions('all')).toContain('mikro-orm-7');
   });
 
   it('include those of a tag only if one of its specs has run', () => {

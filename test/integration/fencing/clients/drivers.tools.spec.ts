@@ -5,7 +5,6 @@ import { detached } from 'nestjs-locked';
 import type { Pool } from 'pg';
 import type Postgres from 'postgres';
 import * as fencing from '../../../../lib/fencing/index.js';
-import { installNode } from '../../../../scripts/support/other-node.mjs';
 import { captureWarnings } from '../../../support/capture-warnings.js';
 import { useBank } from '../../../support/fencing/bank.fixture.js';
 import { createLocker } from '../../../support/fencing/leases.fixture.js';
@@ -15,12 +14,10 @@ import { refusalOf } from '../../../support/refusal-of.js';
 
 const bank = useBank('postgres');
 const warnings = captureWarnings();
-/** A version of Node that all packages in `tools/` support. */
-const program = Number.parseInt(process.versions.node) >= 24 ? process.execPath : await installNode(24);
 
 async function runChild(script: string, ...args: string[]) {
   const path = `test/integration/fencing/clients/${script}.child.mjs`;
-  return await runNode([path, ...args], { program });
+  return await runNode([path, ...args]);
 }
 
 describe('the driver `postgres`', () => {

@@ -13,14 +13,14 @@ import { Locked, type LockModuleOptions, LockService, memory } from 'nestjs-lock
 import * as fencing from 'nestjs-locked/fencing';
 import { bindLocks, provideFakeLocks } from 'nestjs-locked/testing';
 import { allowWarnings } from '../../../support/allow-warnings.js';
-import { allowRequireOfNest, useBank } from '../../../support/fencing/bank.fixture.js';
+import { useBank } from '../../../support/fencing/bank.fixture.js';
 import { createLocker } from '../../../support/fencing/leases.fixture.js';
 import { boot } from '../../../support/nest/application.js';
 import { refusalOf } from '../../../support/refusal-of.js';
 
 allowWarnings(/\[ExceptionHandler\] LockOptionsError/);
 
-await allowRequireOfNest();
+// With a static import, Jest reports a cycle when nestjs-cls calls `require()` on NestJS.
 const { ClsModule } = await import('nestjs-cls');
 const { ClsPluginTransactional, Transactional, TransactionHost } = await import('@nestjs-cls/transactional');
 const { TransactionalAdapterDrizzleOrm } = await import('@nestjs-cls/transactional-adapter-drizzle-orm');

@@ -2,11 +2,9 @@ import type { Server } from 'node:http';
 import { type INestApplication, Module, type ModuleMetadata, type NestApplicationOptions } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { ExpressAdapter } from '@nestjs/platform-express';
+import { FastifyAdapter } from '@nestjs/platform-fastify';
 import { LockModule, type LockModuleOptions, LockService, memory } from 'nestjs-locked';
 import { LockDashboardModule, type LockDashboardOptions } from 'nestjs-locked/dashboard';
-import { loadFastify } from '../../../support/jest/load-fastify.js';
-
-const { FastifyAdapter } = await loadFastify();
 
 export const ALLOW_ALL = { canActivate: () => true };
 export const PLATFORMS = ['Express', 'Fastify'] as const;

@@ -16,6 +16,7 @@ import {
   VersioningType,
 } from '@nestjs/common';
 import { Reflector } from '@nestjs/core';
+import { FastifyAdapter } from '@nestjs/platform-fastify';
 import { Test } from '@nestjs/testing';
 import { map } from 'rxjs';
 import request from 'supertest';
@@ -27,7 +28,6 @@ import type {
   RevokeRequest,
 } from '../../../../lib/nest/dashboard/dashboard.messages.js';
 import { captureWarnings } from '../../../support/capture-warnings.js';
-import { loadFastify } from '../../../support/jest/load-fastify.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
 import { tracing } from '../tracing.js';
 import { IS_NESTJS_10 } from '../../../support/nestjs-version.js';
@@ -238,7 +238,6 @@ describe.each(PLATFORMS)('the dashboard on %s', (platform) => {
 });
 
 it('serves the page in a testing module, whose platform is chosen late, if Fastify ignores trailing slashes', async () => {
-  const { FastifyAdapter } = await loadFastify();
   const imports = [LockModule.forRoot({ backend: memory() }), LockDashboardModule.forRoot({ guards: [ALLOW_ALL] })];
   const module = await Test.createTestingModule({ imports }).compile();
   const app = module.createNestApplication(new FastifyAdapter({ routerOptions: { ignoreTrailingSlash: true } }));

@@ -17,5 +17,5 @@ export const job: Job<Payment> = { data: { orderId: '7' }, moveToDelayed: () => 
 export const updateTotal = (_id: string): Promise<void> => Promise.resolve();
 export const followPrices = (_signal: AbortSignal): Promise<void> => Promise.resolve();
 
-/** Stands in for the decorator of nestjs-cls, which Jest cannot load on Node 20. */
+/** Stands in for the decorator of nestjs-cls, which Jest cannot import statically beside NestJS. */
 export const Transactional = (): MethodDecorator => () => undefined;

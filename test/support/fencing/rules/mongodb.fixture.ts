@@ -4,7 +4,6 @@ import { Mongoose, Schema } from 'mongoose';
 import * as fencing from 'nestjs-locked/fencing';
 import { fencedTransaction } from 'nestjs-locked/mongodb';
 import { MongodbReplicaSet } from '../../servers/mongodb-replica-set.js';
-import { allowRequireOfNest } from '../bank.fixture.js';
 import { createHost } from '../open-client.mjs';
 import type { Subject, TestClient, TestDatabase } from './rule.js';
 
@@ -79,7 +78,7 @@ export function driverClient(database: MongodbDatabase): Subject<TestClient, Mon
 }
 
 async function openHost(connection: object) {
-  await allowRequireOfNest();
+  // With a static import, Jest reports a cycle when nestjs-cls calls `require()` on NestJS.
   const { TransactionalAdapterMongoose } = await import('@nestjs-cls/transactional-adapter-mongoose');
   const host: unknown = await createHost(
     connection,

@@ -4,7 +4,6 @@ import { EventEmitter2, EventEmitterModule } from '@nestjs/event-emitter';
 import { type ClientSession, type Connection, mongo, Schema } from 'mongoose';
 import { afterCommit, Locked, memory } from 'nestjs-locked';
 import { clsTransactions, currentTransaction, fencedTransaction, mongooseTransactions } from 'nestjs-locked/fencing';
-import { allowRequireOfNest } from '../../../../support/fencing/bank.fixture.js';
 import { Gate } from '../../../../support/gate.js';
 import { boot } from '../../../../support/nest/application.js';
 import { MongodbReplicaSet } from '../../../../support/servers/mongodb-replica-set.js';
@@ -167,7 +166,7 @@ describe('Mongoose', () => {
   });
 
   it('makes the fenced session the `tx` of nestjs-cls', async () => {
-    await allowRequireOfNest();
+    // With a static import, Jest reports a cycle when nestjs-cls calls `require()` on NestJS.
     const { ClsModule } = await import('nestjs-cls');
     const { ClsPluginTransactional, TransactionHost } = await import('@nestjs-cls/transactional');
     const { TransactionalAdapterMongoose } = await import('@nestjs-cls/transactional-adapter-mongoose');

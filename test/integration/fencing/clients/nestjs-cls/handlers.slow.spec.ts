@@ -4,7 +4,7 @@ import { EventEmitter2, EventEmitterModule } from '@nestjs/event-emitter';
 import { detached, Locked, LockService, memory } from 'nestjs-locked';
 import { allowWarnings } from '../../../../support/allow-warnings.js';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
-import { allowRequireOfNest, listClients, useBank } from '../../../../support/fencing/bank.fixture.js';
+import { listClients, useBank } from '../../../../support/fencing/bank.fixture.js';
 import { type OpenClient, openClient } from '../../../../support/fencing/open-client.mjs';
 import { Gate } from '../../../../support/gate.js';
 import { boot } from '../../../../support/nest/application.js';
@@ -13,7 +13,7 @@ import { refusalOf } from '../../../../support/refusal-of.js';
 // The handler on another key starts while a fenced transaction is open.
 allowWarnings(/acquires its lock inside a transaction/);
 
-await allowRequireOfNest();
+// With a static import, Jest reports a cycle when nestjs-cls calls `require()` on NestJS.
 const { Propagation, Transactional, TransactionHost } = await import('@nestjs-cls/transactional');
 
 type Work = () => Promise<unknown>;

@@ -2,14 +2,12 @@ import type { Server } from 'node:http';
 import { Controller, Get, type INestApplication, Res, Sse } from '@nestjs/common';
 import { type AbstractHttpAdapter, NestFactory } from '@nestjs/core';
 import { ExpressAdapter } from '@nestjs/platform-express';
+import { FastifyAdapter } from '@nestjs/platform-fastify';
 import request from 'supertest';
-import { loadFastify } from '../../../../support/jest/load-fastify.js';
 import { IS_BEFORE_NESTJS_12 } from '../../../../support/nestjs-version.js';
 import { type Result, type ResultKind, usesResponse } from '../results.js';
 import { APPLICATION_OPTIONS, createModule } from './application.js';
 import { type Caller, COMMON_KINDS } from './caller.js';
-
-const { FastifyAdapter } = await loadFastify();
 
 const HTTP_KINDS: readonly ResultKind[] = [
   ...COMMON_KINDS,
