@@ -55,7 +55,7 @@ const RULES: DiagnosisRules = [
     'NO_ENGINE DriverPackageNotInstalledError',
     'permanent',
     'not-applied',
-    'No SQLite driver is available. Use Node.js 22.13 or later, which has one built in, or run `npm install better-sqlite3` or `npm install libsql` (which needs no compiler).',
+    'No SQLite driver is available. Run `npm install better-sqlite3` or `npm install libsql` (which needs no compiler).',
   ],
   [
     'SQLITE_NOTADB',

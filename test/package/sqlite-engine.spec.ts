@@ -2,8 +2,6 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { installNode } from '../../scripts/support/other-node.mjs';
-import { nodeSqlite } from '../../lib/backends/sql/sqlite/engines/node-sqlite.engine.js';
 import { runNode } from '../support/processes/run-node.js';
 import { HAS_BETTER_SQLITE3 } from '../support/clients/sqlite-engines.js';
 
@@ -35,10 +33,10 @@ describe('the choice of the SQLite driver in an application without TypeORM', ()
 
   afterAll(() => rm(folder, { recursive: true, force: true }));
 
-  const runWithout = async (hidden: string, program?: string) => {
+  const runWithout = async (hidden: string) => {
     const args = ['--import', HIDE_PACKAGES, '--input-type=module', '--eval', PROGRAM, join(folder, 'locks.db')];
-    const env = { ...process.env, HIDDEN: `typeorm ${hidden}`, NODE_OPTIONS: '--disable-warning=ExperimentalWarning' };
-    const { code, output } = await runNode(args, { env, ...(program && { program }) });
+    const env = { ...process.env, HIDDEN: `typeorm ${hidden}` };
+    const { code, output } = await runNode(args, { env });
     return { code, output: output.trim() };
   };
 
@@ -59,11 +57,10 @@ describe('the choice of the SQLite driver in an application without TypeORM', ()
   );
 
   it('falls back to node:sqlite if neither package is installed', async () => {
-    const program = nodeSqlite() ? process.execPath : await installNode('24');
-    expect(await runWithout('better-sqlite3 libsql', program)).toEqual({ code: 0, output: '' });
+    expect(await runWithout('better-sqlite3 libsql')).toEqual({ code: 0, output: '' });
   }, 120_000);
 
-  it('names the packages to install if node:sqlite is missing too, as in Node 20', async () => {
+  it('names the packages to install if node:sqlite is missing too', async () => {
     const expectedError = /^LOCK_BACKEND .*npm install better-sqlite3.*npm install libsql/;
     const result = await runWithout('better-sqlite3 libsql node:sqlite');
     expect(result).toEqual({ code: 0, output: expect.stringMatching(expectedError) });

@@ -39,8 +39,7 @@ const lingeringCalls = new Map<string, Set<Lingering>>();
  * @returns a function to call when a subscriber takes the leases, or they are released. It may be called repeatedly
  */
 export function startLingering(leases: readonly InternalLease[]): () => void {
-  let resolveLingering!: () => void;
-  const lingering = new Promise<void>((resolve) => (resolveLingering = resolve));
+  const { promise: lingering, resolve: resolveLingering } = Promise.withResolvers<void>();
   const keys = leases.map(({ backend, storeKey }) => toBackendKey(backend, storeKey));
   let hasStopped = false;
 

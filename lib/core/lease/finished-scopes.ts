@@ -94,7 +94,7 @@ export function isScopeFinished({ leases }: Scope): boolean {
 }
 
 /**
- * Empties a finished scope, because on Node 20 and 22 the promises of the next call still refer to it. A scope with a lost
+ * Empties a finished scope, because the async context of the next call may still refer to it. A scope with a lost
  * lease is left as it is, so that a task that its call has left running still fails its fencing check.
  */
 export function freeReleasedLeases(scope: Scope): void {

@@ -35,7 +35,7 @@ export const systemClock: Clock = {
   setTimer(callback, delayMs, keepAlive = false) {
     if (delayMs < 0) {
       // Reply timeouts rely on I/O being read before an overdue timer fires. `setTimeout` does not ensure that: on a busy
-      // machine, Node 20 can run a timer in the same timers phase that created it.
+      // machine, Node can run a timer in the same timers phase that created it.
       const immediate = setImmediate(callback);
       // A test may restore the real timers before it cancels this one. If Node's `clearImmediate` receives a fake timer,
       // later immediates never run.

@@ -11,7 +11,7 @@ export function startWatchdog(ms: number, onTimeout: () => void, keepAlive = fal
     if (!isCancelled) onTimeout();
   };
 
-  // Node 22 and later warn about a negative delay, which a deadline gives after a pause.
+  // Node warns about a negative delay, which a deadline gives after a pause.
   const timer = setTimeout(() => setImmediate(expire), Math.max(0, ms));
   if (!keepAlive) timer.unref();
 

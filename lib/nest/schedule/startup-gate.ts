@@ -9,8 +9,7 @@ const startups = new WeakMap<Locker, Promise<void>>();
 
 /** @returns the function that ends the startup */
 export function beginStartup(lockers: readonly Locker[]): () => void {
-  let end!: () => void;
-  const ended = new Promise<void>((resolve) => (end = resolve));
+  const { promise: ended, resolve: end } = Promise.withResolvers<void>();
   for (const locker of lockers) startups.set(locker, ended);
   return end;
 }

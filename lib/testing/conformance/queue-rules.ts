@@ -201,8 +201,7 @@ async function enqueue(
   client: LockBackend,
   overrides?: Partial<AcquireRequest>,
 ): Promise<PendingAcquire> {
-  let onQueued!: () => void;
-  const joined = new Promise<void>((resolve) => (onQueued = resolve));
+  const { promise: joined, resolve: onQueued } = Promise.withResolvers<void>();
   const pending = startAcquire(context, client, { onQueued, ...overrides });
   await context.expectSoon('a call to onQueued', Promise.race([joined, pending.result]));
   return pending;

@@ -96,8 +96,7 @@ export class SqliteDialect implements Dialect {
 export async function detectEngine(): Promise<SqliteEngine> {
   const engine = (await betterSqlite3()) ?? (await libsql()) ?? nodeSqlite();
   if (engine) return engine;
-  throw Object.assign(
-    new Error('No SQLite driver was found. Install better-sqlite3 or libsql, or use Node 22.13 or newer.'),
-    { code: 'NO_ENGINE' },
-  );
+  throw Object.assign(new Error('This runtime has no node:sqlite. Install better-sqlite3 or libsql.'), {
+    code: 'NO_ENGINE',
+  });
 }

@@ -8,7 +8,7 @@ import { validateTableName } from '../../../sql-common/table-name.js';
 /**
  * Options for `sqlite()`.
  *
- * Without `better-sqlite3` or `libsql`, the backend uses `node:sqlite`. Node 22 warns that this module is experimental.
+ * Without `better-sqlite3` or `libsql`, the backend uses `node:sqlite`.
  */
 export interface SqliteOptions {
   /**

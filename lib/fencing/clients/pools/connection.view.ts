@@ -119,8 +119,8 @@ function createQueue() {
   let previous: Promise<unknown> | undefined;
   return async (task: () => unknown): Promise<unknown> => {
     const turn = previous;
-    let finish!: () => void;
-    const ended = (previous = new Promise<void>((resolve) => (finish = resolve)));
+    const { promise: ended, resolve: finish } = Promise.withResolvers<void>();
+    previous = ended;
 
     try {
       // An idle connection of pg reads the values during the call.

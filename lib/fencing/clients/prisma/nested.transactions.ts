@@ -15,8 +15,7 @@ export class NestedTransactions {
   /** Runs `work` in a transaction that `begin` starts. `work` also receives the tracker of the next level. */
   async run(begin: Method, work: (tx: object, nested: NestedTransactions) => unknown): Promise<unknown> {
     if (!this.#running) throw createLateQueryError();
-    let stop!: (error: Error) => void;
-    const stopped = new Promise<never>((_, reject) => (stop = reject));
+    const { promise: stopped, reject: stop } = Promise.withResolvers<never>();
     stopped.catch(() => undefined); // It may reject before the nested callback has started.
     const nested = new NestedTransactions(this.refuse);
 

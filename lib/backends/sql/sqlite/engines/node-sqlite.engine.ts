@@ -1,16 +1,5 @@
+import type * as NodeSqlite from 'node:sqlite';
 import type { SqliteEngine, SqliteStatement, SqliteValue } from './sqlite.handle.js';
-
-/** The subset of `node:sqlite` that the backend uses. */
-interface NodeSqlite {
-  readonly DatabaseSync: new (file: string) => {
-    prepare(sql: string): {
-      all(...values: readonly SqliteValue[]): readonly object[];
-      run(...values: readonly SqliteValue[]): { readonly changes: number };
-    };
-    exec(sql: string): void;
-    close(): void;
-  };
-}
 
 /**
  * The names of SQLite's primary result codes. Other drivers report the name, but `node:sqlite` reports only the number.
@@ -27,26 +16,21 @@ const RESULT_CODE_NAMES: Readonly<Record<number, string>> = {
   26: 'SQLITE_NOTADB',
 };
 
-/**
- * Loads the engine that is built into Node 22.13 and later. Returns `undefined` if this version of Node does not have
- * it.
- */
+/** Loads Node's own engine. Returns `undefined` if it is missing, as with `--no-experimental-sqlite`. */
 export function nodeSqlite(): SqliteEngine | undefined {
-  // Unlike `import`, `getBuiltinModule` does not throw for a missing module, and bundlers ignore it. Node 20.19
-  // supports it.
-  const { DatabaseSync } = (process.getBuiltinModule('node:sqlite') ?? {}) as Partial<NodeSqlite>;
-  if (DatabaseSync === undefined) return undefined;
+  // Unlike `import`, `getBuiltinModule` does not throw for a missing module, and bundlers ignore it.
+  const sqlite = process.getBuiltinModule('node:sqlite') as typeof NodeSqlite | undefined;
+  if (sqlite === undefined) return undefined;
 
   return (file) => {
-    const database = withErrorCode(() => new DatabaseSync(file));
+    const database = withErrorCode(() => new sqlite.DatabaseSync(file, { returnArrays: true }));
     return {
       prepare: (sql): SqliteStatement => {
         const statement = withErrorCode(() => database.prepare(sql));
         return {
-          // Node 22 can only return rows as objects. Their properties are in column order.
-          all: (...values) =>
-            withErrorCode(() => statement.all(...values).map((row) => Object.values(row) as SqliteValue[])),
-          run: (...values) => withErrorCode(() => statement.run(...values)),
+          // The types of Node do not reflect `returnArrays`.
+          all: (...values) => withErrorCode(() => statement.all(...values) as unknown as SqliteValue[][]),
+          run: (...values) => withErrorCode(() => ({ changes: Number(statement.run(...values).changes) })),
         };
       },
       exec: (sql) => {

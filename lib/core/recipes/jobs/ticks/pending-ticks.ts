@@ -40,13 +40,7 @@ export class PendingTicks {
     const previous = this.#ticks[index];
     if (previous?.tick === tick) return previous.settled;
 
-    // `Promise.withResolvers` requires Node 22.
-    let resolve!: PendingTick['resolve'];
-    let reject!: PendingTick['reject'];
-    const settled = new Promise<void>((onResolve, onReject) => {
-      resolve = onResolve;
-      reject = onReject;
-    });
+    const { promise: settled, resolve, reject } = Promise.withResolvers<void>();
     this.#ticks.splice(index + 1, 0, { tick, work, runInContext: captureContext(), settled, resolve, reject });
     return settled;
   }
