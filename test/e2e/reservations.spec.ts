@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { jest } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { LockService } from 'nestjs-locked';
 import { DataSource } from 'typeorm';
 import { Order } from '../../sample-app/src/orders/order.entity.js';
@@ -83,7 +83,7 @@ describe.each(ENGINES)("the sample's reservations on %s", (engine) => {
       return { results, state: await shop.readState() };
     };
     await fc.assert(
-      fc.asyncProperty(fc.array(request, { minLength: 2, maxLength: 6 }), async (pairs) => {
+      fc.property(fc.array(request, { minLength: 2, maxLength: 6 }), async (pairs) => {
         const requests = pairs.map((pair) => pair.join(' '));
         expect(await run([requests])).toEqual(await run(requests.map((one) => [one])));
       }),

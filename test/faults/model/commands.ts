@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { HandOver, LockMode } from '../../../lib/core/index.js';
 import type { Operation } from '../../support/core/faulty-backend.js';
 

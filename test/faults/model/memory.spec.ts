@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { MemoryBackend } from '../../../lib/backends/memory/memory.backend.js';
 import { grantFaults } from '../../support/faulty-backends/grant-faults.js';
 import { holdFaults } from '../../support/faulty-backends/hold-faults.js';
@@ -8,7 +8,7 @@ import { type Command, generateCommands } from './commands.js';
 import { COUNTEREXAMPLES } from './counterexamples.js';
 import { POLLED, QUEUED } from './memory-client.js';
 import { type BackendFactory, MemoryModel, MEMORY_PARAMETERS } from './memory.model.js';
-import { assertPassed, getRunOptions } from './replay.js';
+import { assertPassed, checkProperty, getRunOptions } from './replay.js';
 
 const SPEC = 'test/faults/model/memory.spec.ts';
 const LENGTH = { minLength: 5, maxLength: 25 };
@@ -52,12 +52,12 @@ describe('model: random commands and message orders for several processes on the
     async (kind, defaultRuns) => {
       const outcomeCounts = new Map<string, number>();
       const runs = getRunOptions(process.env, defaultRuns);
-      const property = fc.asyncProperty(fc.nat(), generateCommands(MEMORY_PARAMETERS, LENGTH), async (seed, list) => {
+      const property = fc.property(fc.nat(), generateCommands(MEMORY_PARAMETERS, LENGTH), async (seed, list) => {
         const { report } = await run(kind, seed, list);
         for (const [outcome, times] of report.counts)
           outcomeCounts.set(outcome, (outcomeCounts.get(outcome) ?? 0) + times);
       });
-      assertPassed(SPEC, kind, await fc.check(property, runs));
+      assertPassed(SPEC, kind, await checkProperty(property, runs));
       if (runs.numRuns >= 400) expect([...outcomeCounts.keys()]).toEqual(expect.arrayContaining(EXPECTED_OUTCOMES));
     },
     900_000,
@@ -74,10 +74,10 @@ describe('model: random commands and message orders for several processes on the
   ])('detects a broken backend: %s', async (name) => {
     const createBackend: BackendFactory = (clock) =>
       Object.assign(defects[name]!.fault(new MemoryBackend(clock))(), { size: 0 });
-    const property = fc.asyncProperty(fc.nat(), generateCommands(MEMORY_PARAMETERS, LENGTH), async (seed, list) => {
+    const property = fc.property(fc.nat(), generateCommands(MEMORY_PARAMETERS, LENGTH), async (seed, list) => {
       await run('polled', seed, list, createBackend);
     });
-    const { failed, numRuns } = await fc.check(property, { numRuns: 1_000, endOnFailure: true });
+    const { failed, numRuns } = await checkProperty(property, { numRuns: 1_000, endOnFailure: true });
     expect({ failed, numRuns }).toMatchObject({ failed: true });
   });
 });

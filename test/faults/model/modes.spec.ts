@@ -1,11 +1,11 @@
 // Adds read locks and permits to the random commands, and injects no faults.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createSeededRandom } from '../../support/random.js';
 import { rounds } from '../../support/rounds.js';
 import { generateCommands, type ModelParameters } from './commands.js';
 import { POLLED, QUEUED } from './memory-client.js';
 import { MODES_PARAMETERS, ModesModel } from './modes.model.js';
-import { assertPassed, getRunOptions } from './replay.js';
+import { assertPassed, checkProperty, getRunOptions } from './replay.js';
 
 const SPEC = 'test/faults/model/modes.spec.ts';
 const LENGTH = { minLength: 20, maxLength: 40 };
@@ -34,7 +34,7 @@ describe.each([
       const outcomes = new Set<string>();
       const runs = getRunOptions(process.env, rounds('queuedHistories'));
       const commands = generateCommands({ ...MODES_PARAMETERS, variants }, LENGTH);
-      const property = fc.asyncProperty(fc.nat(), commands, async (seed, list) => {
+      const property = fc.property(fc.nat(), commands, async (seed, list) => {
         // Makes the core's jitter reproducible.
         Math.random = createSeededRandom(seed);
         const model = new ModesModel(seed, createWrapper);
@@ -42,7 +42,7 @@ describe.each([
         model.report.assertNoViolations();
         for (const outcome of model.report.counts.keys()) outcomes.add(outcome);
       });
-      assertPassed(SPEC, `${kind} ${name}`, await fc.check(property, runs));
+      assertPassed(SPEC, `${kind} ${name}`, await checkProperty(property, runs));
       // Runs in which nothing happens would prove nothing.
       if (runs.path === undefined) expect([...outcomes]).toEqual(expect.arrayContaining(['granted', 'busy']));
     },

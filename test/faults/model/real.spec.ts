@@ -1,11 +1,11 @@
 // Runs random commands, and checks the invariants after each one. MODEL_RUNS=200 runs more cases. A failure prints the
 // command that reproduces it: add that case to counterexamples.ts.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { generateCommands } from './commands.js';
 import { RealModel, REAL_PARAMETERS, type RealBackend } from './real.model.js';
 import { REAL_BACKENDS } from './real.backends.js';
-import { assertPassed, getRunOptions } from './replay.js';
+import { assertPassed, checkProperty, getRunOptions } from './replay.js';
 import { rounds } from '../../support/rounds.js';
 
 const SPEC = 'test/faults/model/real.spec.ts';
@@ -29,7 +29,7 @@ describe.each(Object.keys(REAL_BACKENDS))('model: random commands for several pr
     let runCount = 0;
     // A file backend has no connection to inject network faults into.
     const excluded = [...(REAL_PARAMETERS.excluded ?? []), ...(backend.url ? [] : (['fault', 'cut'] as const))];
-    const property = fc.asyncProperty(generateCommands({ ...REAL_PARAMETERS, excluded }, LENGTH), async (list) => {
+    const property = fc.property(generateCommands({ ...REAL_PARAMETERS, excluded }, LENGTH), async (list) => {
       const report = await RealModel.run(backend, `${seed}-${runCount++}`, list);
       for (const [outcome, times] of report.counts)
         outcomeCounts.set(outcome, (outcomeCounts.get(outcome) ?? 0) + times);
@@ -41,7 +41,7 @@ describe.each(Object.keys(REAL_BACKENDS))('model: random commands for several pr
       endOnFailure: true,
       ...(path === undefined ? {} : { path }),
     };
-    const runs = Array.from({ length: concurrency }, (_, i) => fc.check(property, { ...options, seed: seed + i }));
+    const runs = Array.from({ length: concurrency }, (_, i) => checkProperty(property, { ...options, seed: seed + i }));
     for (const details of await Promise.all(runs)) assertPassed(SPEC, name, details);
     // Runs in which nothing happens would prove nothing.
     expect(outcomeCounts.get('granted')).toBeGreaterThan(numRuns / 2);

@@ -1,4 +1,4 @@
-import type fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SEED } from '../../support/rounds.js';
 
 /**
@@ -15,6 +15,17 @@ export function getRunOptions(
     seed: Number(seed),
     ...(path === undefined ? {} : { path }),
   };
+}
+
+/** Runs a property, and returns its result instead of throwing if it fails. */
+export async function checkProperty<T>(
+  property: fc.Property<T>,
+  parameters: fc.Parameters<T>,
+): Promise<fc.RunDetails<T>> {
+  const { promise, resolve } = Promise.withResolvers<fc.RunDetails<T>>();
+  const plugins = [() => ({ onAllRunsComplete: resolve })];
+  await fc.assert(property, { ...parameters, noDefaultPlugins: true, plugins });
+  return await promise;
 }
 
 /** If the property failed, throws an error with the smallest counterexample and the command that reproduces it. */

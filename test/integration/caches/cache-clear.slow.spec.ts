@@ -50,11 +50,6 @@ describe('CacheModule and LockModule on one Redis server', () => {
     expect(fixture.warnings).toEqual([WARNING]);
   });
 
-  it('warns about a namespace on the Redis store, which CacheModule discards', async () => {
-    await start({ stores: [Object.assign(fixture.createStore(), { namespace: 'cache' })] });
-    expect(fixture.warnings).toEqual([WARNING]);
-  });
-
   it('fails the startup and each refresh() by default, also after another application has warned', async () => {
     const [id, backend] = ['cache-clear-deletes-locks', fixture.server.url];
     await start({ stores: [fixture.createStore()] }, { backend, strict: { allow: [id] } });
@@ -93,6 +88,7 @@ describe('CacheModule and LockModule on one Redis server', () => {
 
   it.each<[string, (url: string) => CacheModuleOptions]>([
     ['a namespace, as in the guide', (url) => ({ stores: [createKeyv(url, { namespace: 'cache' })] })],
+    ['a namespace on its store', () => ({ stores: [Object.assign(fixture.createStore(), { namespace: 'cache' })] })],
     ['another database', (url) => ({ stores: [fixture.createStore(`${url}/1`)] })],
   ])('keeps locks and job records, and does not warn, if the cache has %s', async (_name, getOptions) => {
     await start(getOptions(fixture.server.adminUrl));

@@ -14,6 +14,9 @@ type CacheCase = [name: string, create: (shared: Keyv) => DeletableCache | Promi
 const MINUTE = 60_000;
 const fixture = new CachesFixture();
 
+/** cache-manager works with Keyv 6, but its types name its own copy of Keyv 5. */
+const withStores = (...stores: Keyv[]) => ({ stores: stores as never[] });
+
 async function createNestCache(stores: NonNullable<CacheModuleOptions['stores']>): Promise<DeletableCache> {
   const module = await Test.createTestingModule({ imports: [CacheModule.register({ stores })] }).compile();
   return module.get(CACHE_MANAGER);
@@ -21,11 +24,11 @@ async function createNestCache(stores: NonNullable<CacheModuleOptions['stores']>
 
 const SINGLE_LAYER: CacheCase[] = [
   ['Keyv', (shared) => shared],
-  ['cache-manager 6', (shared) => createCache6({ stores: [shared] })],
-  ['cache-manager 7', (shared) => createCache({ stores: [shared] })],
+  ['cache-manager 6', (shared) => createCache6(withStores(shared))],
+  ['cache-manager 7', (shared) => createCache(withStores(shared))],
 ];
 const TWO_LAYERS: CacheCase[] = [
-  ['cache-manager 6 with two stores', (shared) => createCache6({ stores: [createMemory(), shared] })],
+  ['cache-manager 6 with two stores', (shared) => createCache6(withStores(createMemory(), shared))],
   ['CacheModule with two stores', (shared) => createNestCache([createMemory(), shared])],
   ['cacheable', (shared) => new Cacheable({ secondary: shared })],
   // CacheModule supports a Cacheable as a store, although its types do not.
@@ -127,7 +130,7 @@ describe.each([...SINGLE_LAYER, ...TWO_LAYERS])('%s', (_name, create) => {
   });
 
   it('does not blame a write for the errors of another key', async () => {
-    await fixture.server.administer((admin) => admin.rpush('cache::cache:list', 'item'));
+    await fixture.server.administer((admin) => admin.rpush('cache::list', 'item'));
     const shared = fixture.createKeyv();
     const errors: unknown[] = [];
     shared.on('error', (error) => errors.push(error));
@@ -198,7 +201,7 @@ describe.each([...SINGLE_LAYER, ...TWO_LAYERS])('%s', (_name, create) => {
 });
 
 it('caches false with cache-manager, whose set() returns the value', async () => {
-  const cache = createCache({ stores: [fixture.createKeyv()] });
+  const cache = createCache(withStores(fixture.createKeyv()));
   const locks = fixture.createLocker();
   const refresh = (value: boolean) => locks.refresh(cache, 'flag', { fresh: '1m' }, () => value);
   expect([await refresh(false), await refresh(true), fixture.backgroundErrors]).toEqual([false, false, []]);

@@ -2,11 +2,13 @@ import type { Server } from 'node:http';
 import { applyDecorators, Controller, type INestApplication, Injectable, SetMetadata, type Type } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { oc } from '@orpc/contract';
-import { Implement, implement, ORPCError } from '@orpc/nest';
+import { Implement } from '@orpc/nest';
+import { openapi } from '@orpc/openapi';
+import { implement, ORPCError } from '@orpc/server';
 import { initContract } from '@ts-rest/core';
 import { TsRest, TsRestHandler } from '@ts-rest/nest';
 import request from 'supertest';
-import { detached, Locked, LockError, lockErrorToHttp, LockModule, memory, UseLock } from 'nestjs-locked';
+import { detached, LockBusyError, Locked, LockModule, memory, UseLock } from 'nestjs-locked';
 import { captureWarnings } from '../../support/capture-warnings.js';
 import { callWhileHeldAndFree, getResultOrCode } from '../../support/nest/application.js';
 
@@ -25,11 +27,10 @@ const contract = initContract();
 const tsRest = contract.router({
   pay: { method: 'POST', path: '/pay', body: contract.type<unknown>(), responses: { 200: contract.type<string>() } },
 });
-const orpc = { pay: oc.route({ method: 'POST', path: '/pay' }) };
+const orpc = { pay: oc.meta(openapi({ method: 'POST', path: '/pay' })) };
 
 function rethrowForOrpc(error: unknown): never {
-  if (!(error instanceof LockError)) throw error;
-  throw new ORPCError(error.code, { status: lockErrorToHttp(error).status });
+  throw error instanceof LockBusyError ? new ORPCError('CONFLICT') : error;
 }
 
 const toFunction = (work: Work) => async () => ({ status: 200, body: await work() });
@@ -39,8 +40,12 @@ const ROUTES: HandlerKind[] = [
   { title: 'a ts-rest route', decorator: TsRestHandler(tsRest.pay), createResult: toFunction },
   { title: 'an oRPC procedure', decorator: Implement(orpc.pay) as MethodDecorator, createResult: toProcedure },
 ];
-const ROUTERS: HandlerKind[] = [
-  { title: 'a ts-rest router', decorator: TsRestHandler(tsRest), createResult: (work) => ({ pay: toFunction(work) }) },
+const TS_REST_ROUTER: HandlerKind = {
+  title: 'a ts-rest router',
+  decorator: TsRestHandler(tsRest),
+  createResult: (work) => ({ pay: toFunction(work) }),
+};
+const ORPC_ROUTERS: HandlerKind[] = [
   {
     title: 'an oRPC router',
     decorator: Implement(orpc) as MethodDecorator,
@@ -52,9 +57,11 @@ const ROUTERS: HandlerKind[] = [
     createResult: (work) => ({ orders: { pay: toProcedure(work) } }),
   },
 ];
+const ROUTERS = [TS_REST_ROUTER, ...ORPC_ROUTERS];
 
 const locked = Locked('order', { wait: 0 }) as MethodDecorator;
 const useLock = UseLock(() => 'order', { wait: 0 });
+const metadata = SetMetadata('isPublic', true);
 const warnings = captureWarnings();
 let app: INestApplication<Server>;
 
@@ -157,8 +164,6 @@ describe.each(ROUTES)('@UseLock on $title', ({ decorator, createResult }) => {
 });
 
 describe.each(ROUTERS)('@UseLock on $title', ({ decorator, createResult }) => {
-  const metadata = SetMetadata('isPublic', true);
-
   it.each([
     ['above', [useLock, decorator]],
     ['below', [decorator, useLock]],
@@ -167,14 +172,25 @@ describe.each(ROUTERS)('@UseLock on $title', ({ decorator, createResult }) => {
     await expect(started).rejects.toThrow(`Orders.handle: it implements a router of ts-rest or oRPC. ${ADVICE}`);
   });
 
-  it('is also refused above its decorator if the method has other metadata', async () => {
-    await expectRefusal(createController([metadata, useLock, decorator], createResult(probe)));
-  });
-
   it('protects the work from below its decorator if the method has other metadata', async () => {
     await start(createController([decorator, metadata, useLock], createResult(probe)));
     await expectProtection();
   });
+});
+
+describe('@UseLock above the decorator of a router, on a method with other metadata', () => {
+  it('is refused for a ts-rest router', async () => {
+    const { decorator, createResult } = TS_REST_ROUTER;
+    await expectRefusal(createController([metadata, useLock, decorator], createResult(probe)));
+  });
+
+  it.each(ORPC_ROUTERS)(
+    'protects $title, whose routes inherit its interceptor',
+    async ({ decorator, createResult }) => {
+      await start(createController([metadata, useLock, decorator], createResult(probe)));
+      await expectProtection();
+    },
+  );
 });
 
 it('oRPC answers a lock error with 500 unless it is rethrown as an ORPCError', async () => {

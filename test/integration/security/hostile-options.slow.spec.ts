@@ -1,7 +1,7 @@
 /*
  * Option values of any shape are accepted, or rejected with LockOptionsError.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { cassandra } from '../../../lib/backends/cassandra/index.js';
 import { memory } from '../../../lib/backends/memory/index.js';
 import { mongodb } from '../../../lib/backends/mongodb/index.js';
@@ -126,7 +126,7 @@ describe('F64: arbitrary options never hang, pollute a prototype, or throw anyth
   it.each(Object.entries(ENTRY_POINTS))('validates the options of %s', async (_, [names, call]) => {
     let rejections = 0;
     await fc.assert(
-      fc.asyncProperty(withNames(...names), async (options) => {
+      fc.property(withNames(...names), async (options) => {
         try {
           await call(options);
         } catch (error) {
@@ -149,7 +149,7 @@ describe('F64: arbitrary options never hang, pollute a prototype, or throw anyth
       fc.constantFrom(...SCHEMES).chain(urlsWithScheme),
     );
     await fc.assert(
-      fc.asyncProperty(urls, async (url) => {
+      fc.property(urls, async (url) => {
         const result = await loadBackend(url).catch((error: unknown) => error);
         if (result instanceof Error) expect(result).toBeInstanceOf(LockOptionsError);
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Fifo, type FifoEntry } from '../../../lib/core/util/fifo.js';
 import { SEED } from '../../support/rounds.js';
 
@@ -7,8 +7,8 @@ class Entry implements FifoEntry<Entry> {
   next: Entry | undefined = undefined;
 }
 
-test('Fifo behaves like an array under pushes and removals at any position', () => {
-  fc.assert(
+test('Fifo behaves like an array under pushes and removals at any position', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.option(fc.nat(), { nil: undefined }), { maxLength: 60 }), (steps) => {
       const fifo = new Fifo<Entry>();
       const model: Entry[] = [];

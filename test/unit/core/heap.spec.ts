@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Heap, type HeapEntry } from '../../../lib/core/util/heap.js';
 import { SEED } from '../../support/rounds.js';
 
@@ -7,7 +7,7 @@ interface Entry extends HeapEntry {
 }
 
 describe('Heap', () => {
-  it('orders entries by time and then by insertion, under arbitrary removals', () => {
+  it('orders entries by time and then by insertion, under arbitrary removals', async () => {
     const steps = fc.array(fc.record({ at: fc.nat(20), shouldRemove: fc.boolean(), position: fc.nat() }), {
       maxLength: 200,
     });
@@ -34,7 +34,7 @@ describe('Heap', () => {
       }
       expect(heap.first).toBeUndefined();
     });
-    fc.assert(property, { seed: SEED, numRuns: 300 });
+    await fc.assert(property, { seed: SEED, numRuns: 300 });
   });
 
   it('reinsert() keeps the original insertion order of an entry', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { LockKeyError, MAX_KEY_BYTES } from '../../../lib/core/index.js';
 import { sortInLockOrder, toStoreKey } from '../../../lib/core/contract/key.js';
 import { propertyRuns } from '../../support/rounds.js';
@@ -30,10 +30,10 @@ describe('keys', () => {
     expect(toStoreKey('', `${'€'.repeat(170)}ab`)).toHaveLength(172);
   });
 
-  test('different pairs of namespace and key never map to the same storeKey', () => {
+  test('different pairs of namespace and key never map to the same storeKey', async () => {
     const names = new Map<string, string>();
     const namespace = fc.constantFrom('', 'a', 'b', 'a.b', 'a-b');
-    fc.assert(
+    await fc.assert(
       fc.property(namespace, fc.string({ unit: 'binary', maxLength: 60 }), (space, key) => {
         let name: string;
         try {
@@ -52,8 +52,8 @@ describe('keys', () => {
     );
   });
 
-  test('the lock order does not depend on the input order or on duplicates', () => {
-    fc.assert(
+  test('the lock order does not depend on the input order or on duplicates', async () => {
+    await fc.assert(
       fc.property(fc.uniqueArray(fc.string({ unit: 'grapheme', minLength: 1 }), { minLength: 1 }), (keys) => {
         const order = sortInLockOrder(keys);
         expect(sortInLockOrder([...keys, ...keys].reverse())).toEqual(order);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { MemoryBackend } from '../../../lib/backends/memory/memory.backend.js';
 import { parseDuration } from '../../../lib/core/contract/duration.js';
 import { isLockError, Locker, LockOptionsError, type UsingOptions } from '../../../lib/core/index.js';
@@ -91,8 +91,8 @@ describe('options', () => {
     expect(getRejectedOption(() => new Locker(new MemoryBackend(), { [name]: undefined }))).toBeUndefined();
   });
 
-  test('F64: any value is either accepted or rejected with a LockOptionsError that names the option', () => {
-    fc.assert(
+  test('F64: any value is either accepted or rejected with a LockOptionsError that names the option', async () => {
+    await fc.assert(
       fc.property(anything, (value) => {
         const option = getRejectedOption(() => prepareSettings(locker, value as UsingOptions));
         if (option === undefined)
@@ -100,7 +100,7 @@ describe('options', () => {
       }),
       propertyRuns(2_000),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...OPTION_NAMES), anything, (name, value) => {
         const option = getRejectedOption(() => prepareSettings(locker, { [name]: value }));
         expect([undefined, name]).toContain(option?.split('.')[0]);
@@ -112,8 +112,8 @@ describe('options', () => {
     );
   });
 
-  test('F64: a parsed duration is finite, non-negative and within its range', () => {
-    fc.assert(
+  test('F64: a parsed duration is finite, non-negative and within its range', async () => {
+    await fc.assert(
       fc.property(
         fc.oneof(anything, fc.string(), fc.double(), fc.stringMatching(/^-?\d{0,12} ?[a-z]{0,4}$/)),
         (value) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { escape } from 'mysql2';
 import { escapeLiteral } from 'pg';
 import {
@@ -44,7 +44,7 @@ describe('controlsTransaction()', () => {
     expect(controlsTransaction(sql, engine)).toBe(false);
   });
 
-  it("never takes a user's text for a statement, and finds the statement that follows it", () => {
+  it("never takes a user's text for a statement, and finds the statement that follows it", async () => {
     const pieces = fc.constantFrom(
       "'",
       '"',
@@ -72,7 +72,7 @@ describe('controlsTransaction()', () => {
         expect(controlsTransaction(`SELECT ${literal}; COMMIT`, engine)).toBe(true);
       }
     });
-    fc.assert(property, propertyRuns(10_000));
+    await fc.assert(property, propertyRuns(10_000));
   });
 
   it.each(["'", '/*', '$a', ';', 'CREATE ', 'SET ', '/*!'])('reads 5 MB of %j', (piece) => {

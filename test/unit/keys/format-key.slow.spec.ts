@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { mongo, Types } from 'mongoose';
 import { formatKey, type KeyValue, LockKeyError, LockUsageError } from '../../../lib/core/index.js';
 import { compileKey, type DecoratedMethod } from '../../../lib/keys/index.js';
@@ -43,7 +43,7 @@ describe('formatKey', () => {
     );
     const values = fc.array(fc.oneof({ weight: 5, arbitrary: valid }, other), { minLength: 3, maxLength: 3 });
 
-    it('gives the same key or the same kind of error, for any text and values', () => {
+    it('gives the same key or the same kind of error, for any text and values', async () => {
       const seen = new Set<string>();
       const property = fc.property(literals, values, (texts, all) => {
         const args = all.slice(0, texts.length - 1);
@@ -57,7 +57,7 @@ describe('formatKey', () => {
         expect(actual).toEqual(getOutcome(() => compile().resolve(args)));
         seen.add(typeof actual === 'string' ? 'key' : (actual as Error).name);
       });
-      fc.assert(property, propertyRuns(20_000));
+      await fc.assert(property, propertyRuns(20_000));
       expect([...seen].sort()).toEqual(['LockKeyError', 'LockUsageError', 'invalid text', 'key']);
     });
   });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { LockKeyError } from '../../../lib/core/contract/errors.js';
 import { sortInLockOrder, toStoreKey } from '../../../lib/core/contract/key.js';
 import { warnAboutMissingValues } from '../../../lib/core/diagnostics/missing-value.js';
@@ -90,8 +90,8 @@ describe('the cost of building or refusing a key', () => {
     expect(countOperations(source, order).operations).toBeLessThan(OPERATIONS_PER_CHARACTER * size);
   };
 
-  it.each(Object.keys(KEY_SOURCES))('is linear in the size of any arguments: %s', (source) => {
-    fc.assert(
+  it.each(Object.keys(KEY_SOURCES))('is linear in the size of any arguments: %s', async (source) => {
+    await fc.assert(
       fc.property(orders, (order) => expectLinearCost(source, order)),
       { ...propertyRuns(200), endOnFailure: true },
     );

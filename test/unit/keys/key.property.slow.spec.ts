@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { LockKeyError, LockUsageError } from '../../../lib/core/contract/errors.js';
 import { compileKey, type DecoratedMethod } from '../../../lib/keys/index.js';
 import type { CompiledKey } from '../../../lib/keys/key.compiler.js';
@@ -60,9 +60,9 @@ const tryCompile = (literals: readonly string[]): CompiledKey | undefined =>
   );
 
 describe('key templates with arbitrary input', () => {
-  it('never produce the same key for different values', () => {
+  it('never produce the same key for different values', async () => {
     let compared = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(text, { minLength: 2, maxLength: 5 }),
         fc.array(plain, { minLength: 4, maxLength: 4 }),
@@ -88,8 +88,8 @@ describe('key templates with arbitrary input', () => {
     expect(compared).toBeGreaterThan(propertyRuns(5_000).numRuns);
   });
 
-  it('either succeed or throw a LockKeyError or LockUsageError', () => {
-    fc.assert(
+  it('either succeed or throw a LockKeyError or LockUsageError', async () => {
+    await fc.assert(
       fc.property(text, fc.array(fragment), fc.array(anything, { maxLength: 4 }), (first, path, values) => {
         unlessRejected(() => compileKey(first, decorated).resolve(values));
         unlessRejected(() => compileKey(`k:<${['0', ...path].join('.')}>`, decorated).resolve(values));
@@ -98,8 +98,8 @@ describe('key templates with arbitrary input', () => {
     );
   });
 
-  it('produce well-formed keys without control characters', () => {
-    fc.assert(
+  it('produce well-formed keys without control characters', async () => {
+    await fc.assert(
       fc.property(fc.array(plain, { minLength: 2, maxLength: 2 }), (values) => {
         const key = unlessRejected(() => compileKey('a:<0>-<1>', decorated).resolve(values));
         expect(key ?? '').not.toMatch(/[\p{Cc}\p{Cs}]/u);

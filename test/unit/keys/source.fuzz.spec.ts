@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals';
 import * as nest from '@nestjs/core';
 import * as microservices from '@nestjs/microservices';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import ioredis from 'ioredis';
 import * as rxjs from 'rxjs';
 import * as typeorm from 'typeorm';
@@ -95,8 +95,8 @@ const noise = fc.constantFrom(
 );
 
 describe('reading parameters from source code', () => {
-  it('finds the names in a method, regardless of the surrounding code', () => {
-    fc.assert(
+  it('finds the names in a method, regardless of the surrounding code', async () => {
+    await fc.assert(
       fc.property(parameterList, expression, memberTemplate, (parameters, value, member) => {
         const source = getSource(evaluateMethod(fill(member, parameters.source, value)));
         expect(formatParameters(readParameters(tokenize(source) ?? []))).toBe(parameters.shown);
@@ -105,10 +105,10 @@ describe('reading parameters from source code', () => {
     );
   });
 
-  it('finds the names in the source of the whole class', () => {
+  it('finds the names in the source of the whole class', async () => {
     const members = fc.uniqueArray(fc.tuple(noise, expression), { maxLength: 4, selector: ([text]) => text });
     let checkedCount = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(
         parameterList,
         expression,
@@ -157,7 +157,7 @@ describe('reading parameters from source code', () => {
     expect(methods).toBeGreaterThan(1_000);
   });
 
-  it('never throws on arbitrary input', () => {
+  it('never throws on arbitrary input', async () => {
     const pieces = fc.constantFrom(
       ...'(){}[]`"\'/*\\\n;=>.,#'.split(''),
       '${',
@@ -168,7 +168,7 @@ describe('reading parameters from source code', () => {
       '/*',
       '//',
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(pieces, { maxLength: 40 }), (parts) => {
         for (const source of [parts.join(''), `class {${parts.join('')}}`]) {
           const tokens = tokenize(source) ?? [];

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { SpanStatusCode } from '@opentelemetry/api';
-import { NodeTracerProvider, type SpanProcessor } from '@opentelemetry/sdk-trace-node';
+import { type SpanProcessor, TracerProvider } from '@opentelemetry/sdk-trace';
 import { currentLease, lockChannels, type Locker } from 'nestjs-locked/core';
 import { instrumentLocks } from 'nestjs-locked/opentelemetry';
 import { every } from '../../../lib/core/recipes/jobs/schedule/schedule.js';
@@ -145,7 +145,7 @@ describe('OpenTelemetry spans', () => {
       forceFlush: () => Promise.resolve(),
       shutdown: () => Promise.resolve(),
     };
-    instrumentLocks(locker, { tracerProvider: new NodeTracerProvider({ spanProcessors: [processor] }) });
+    instrumentLocks(locker, { tracerProvider: new TracerProvider({ spanProcessors: [processor] }) });
     const errors: unknown[] = [];
     const unsubscribe = subscribeTo(lockChannels.trouble, (event) => errors.push(event.error));
     const result = await locker.using('a', () => 42).finally(unsubscribe);

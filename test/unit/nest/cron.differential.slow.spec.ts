@@ -2,7 +2,7 @@
 import { runInNewContext } from 'node:vm';
 import { CronJob, CronTime } from 'cron';
 import { Cron as Croner } from 'croner';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Schedule } from '../../../lib/core/index.js';
 import { getCronJobSchedule } from '../../../lib/nest/schedule/cron-job.js';
 import { createCronSchedule } from '../../../lib/nest/schedule/cron.schedule.js';
@@ -60,8 +60,13 @@ function getNextFiring(cronJob: CronJob, time: number): number {
 }
 
 /** Like `fc.assert()`, but fails if `cron` loops forever, which Jest's timeout cannot interrupt. */
-function assertWithTimeout<T>(property: fc.IProperty<T>, parameters: fc.Parameters<T>): void {
-  runInNewContext('check()', { check: () => fc.assert(property, parameters) }, { timeout: 30_000 });
+function assertWithTimeout<T>(property: fc.Property<T>, parameters: fc.Parameters<T>): Promise<void> {
+  // fast-check runs a synchronous property before it returns its Promise, so the timeout covers all runs.
+  return runInNewContext(
+    'check()',
+    { check: () => fc.assert(property, parameters) },
+    { timeout: 30_000 },
+  ) as Promise<void>;
 }
 
 function listUpTo(end: number, from: number, getNext: (time: number) => number | undefined): number[] {
@@ -109,10 +114,10 @@ describe('the ticks of a cron expression', () => {
     .map((fields) => fields.join(' ').trim())
     .filter((expression) => !/ 3[01]\S* (?:2|4|6|9|11|FEB)\S* \S+$/.test(expression));
 
-  it.each(ZONES)('are the times at which `cron` fires, away from daylight saving changes, in %j', (zone) => {
+  it.each(ZONES)('are the times at which `cron` fires, away from daylight saving changes, in %j', async (zone) => {
     // The clock skips the only tick of that day.
     const examples: [string, number][] = zone.timeZone === 'Australia/Sydney' ? [['30 2 4 10 *', 0]] : [];
-    assertWithTimeout(
+    await assertWithTimeout(
       fc.property(expressions, fc.integer({ min: 0, max: 365 * DAY }), (expression, offset) => {
         const cronJob = createCronJob(expression, zone);
         const declared = createCronSchedule(expression, zone);
@@ -137,7 +142,7 @@ describe('the ticks of a cron expression', () => {
     );
   });
 
-  it('exist for exactly the expressions that `cron` accepts', () => {
+  it('exist for exactly the expressions that `cron` accepts', async () => {
     const token = fc.constantFrom(
       '*',
       '*',
@@ -165,7 +170,7 @@ describe('the ticks of a cron expression', () => {
         return false;
       }
     };
-    fc.assert(
+    await fc.assert(
       fc.property(anyField, fc.integer({ min: 4, max: 7 }), fc.nat(5), (text, length, position) => {
         const expression = Array.from({ length }, (_, index) => (index === position ? text : '*')).join(' ');
         expect(isAccepted(() => createCronSchedule(expression, { timeZone: 'UTC' }))).toBe(
@@ -186,49 +191,52 @@ describe('the ticks of a cron expression', () => {
     times.map((time) => [timeZone, time] as const),
   );
 
-  it.each(changes)('agree with `cron` and with release 3d77914 across the change in %s on %s', (timeZone, time) => {
-    const change = toInstant(time);
-    const [from, end] = [change - 4 * HOUR, change + 4 * HOUR];
-    fc.assert(
-      fc.property(nightExpressions, (expression) => {
-        const cronJob = createCronJob(expression, { timeZone });
-        const [mounted, declared] = getSchedules(cronJob, expression, { timeZone }) as [Schedule, Schedule];
-        const shift = mounted.offsetAt!(change) - mounted.offsetAt!(change - 1_000);
-        expect(shift).not.toBe(0);
-        const firings = listUpTo(end, from, (at) => getNextFiring(cronJob, at));
-        const ticks = listUpTo(end, from, declared.nextDue);
-        expect(listUpTo(end, from, mounted.nextDue)).toEqual(ticks);
-        const isInChange = (at: number): boolean => at >= change - HOUR && at <= change + HOUR;
+  it.each(changes)(
+    'agree with `cron` and with release 3d77914 across the change in %s on %s',
+    async (timeZone, time) => {
+      const change = toInstant(time);
+      const [from, end] = [change - 4 * HOUR, change + 4 * HOUR];
+      await fc.assert(
+        fc.property(nightExpressions, (expression) => {
+          const cronJob = createCronJob(expression, { timeZone });
+          const [mounted, declared] = getSchedules(cronJob, expression, { timeZone }) as [Schedule, Schedule];
+          const shift = mounted.offsetAt!(change) - mounted.offsetAt!(change - 1_000);
+          expect(shift).not.toBe(0);
+          const firings = listUpTo(end, from, (at) => getNextFiring(cronJob, at));
+          const ticks = listUpTo(end, from, declared.nextDue);
+          expect(listUpTo(end, from, mounted.nextDue)).toEqual(ticks);
+          const isInChange = (at: number): boolean => at >= change - HOUR && at <= change + HOUR;
 
-        // More than an hour from the change, ticks and firings are the same.
-        expect(ticks.filter((at) => !isInChange(at))).toEqual(firings.filter((at) => !isInChange(at)));
-        // The job is never due unless `cron` fires, which it may do late for a skipped time.
-        const isFired = (tick: number): boolean =>
-          firings.some((at) => at === tick || (tick === change && at > tick && at < tick + shift));
-        // The `cron` of `@nestjs/schedule` 4 can miss a time that occurs twice, and misses a skipped one before midnight.
-        const isRepeated = (tick: number): boolean => tick >= change + shift && tick < change - shift;
-        const isLastSkipped = (tick: number): boolean => timeZone === 'America/Nuuk' && shift > 0 && tick === change;
-        const mayBeMissed = (tick: number): boolean => IS_NESTJS_10 && (isRepeated(tick) || isLastSkipped(tick));
-        expect(ticks.filter((tick) => !isFired(tick) && !mayBeMissed(tick))).toEqual([]);
-        // An extra firing is never the only one: the job also has a tick within 90 minutes of it.
-        expect(firings.filter((at) => !ticks.some((tick) => Math.abs(tick - at) <= 1.5 * HOUR))).toEqual([]);
-        // A job with one time of day has one tick, even if `cron` fires twice.
-        const isDue = firings.length > 0 || (IS_NESTJS_10 && ticks.some(isLastSkipped));
-        if (/^\d+ \d+ /.test(expression)) expect(ticks).toHaveLength(isDue ? 1 : 0);
-        // Release 3d77914 computed its ticks like this. Those at which `cron` fires keep their timestamps.
-        const croner = new Croner(expression, {
-          timezone: timeZone,
-          fixedTimeRule: 'no-wildcard',
-          sloppyRanges: true,
-          paused: true,
-        });
-        const releasedTicks = listUpTo(end, from, (at) => croner.nextRun(new Date(at))?.getTime());
-        expect(releasedTicks.filter((tick) => firings.includes(tick) && !ticks.includes(tick))).toEqual([]);
-      }),
-      {
-        ...propertyRuns(50), // The seed is the same in every run, because the assertions describe only the known quirks of `cron`.
-        seed: changes.findIndex(([zone, at]) => zone === timeZone && at === time),
-      },
-    );
-  });
+          // More than an hour from the change, ticks and firings are the same.
+          expect(ticks.filter((at) => !isInChange(at))).toEqual(firings.filter((at) => !isInChange(at)));
+          // The job is never due unless `cron` fires, which it may do late for a skipped time.
+          const isFired = (tick: number): boolean =>
+            firings.some((at) => at === tick || (tick === change && at > tick && at < tick + shift));
+          // The `cron` of `@nestjs/schedule` 4 can miss a time that occurs twice, and misses a skipped one before midnight.
+          const isRepeated = (tick: number): boolean => tick >= change + shift && tick < change - shift;
+          const isLastSkipped = (tick: number): boolean => timeZone === 'America/Nuuk' && shift > 0 && tick === change;
+          const mayBeMissed = (tick: number): boolean => IS_NESTJS_10 && (isRepeated(tick) || isLastSkipped(tick));
+          expect(ticks.filter((tick) => !isFired(tick) && !mayBeMissed(tick))).toEqual([]);
+          // An extra firing is never the only one: the job also has a tick within 90 minutes of it.
+          expect(firings.filter((at) => !ticks.some((tick) => Math.abs(tick - at) <= 1.5 * HOUR))).toEqual([]);
+          // A job with one time of day has one tick, even if `cron` fires twice.
+          const isDue = firings.length > 0 || (IS_NESTJS_10 && ticks.some(isLastSkipped));
+          if (/^\d+ \d+ /.test(expression)) expect(ticks).toHaveLength(isDue ? 1 : 0);
+          // Release 3d77914 computed its ticks like this. Those at which `cron` fires keep their timestamps.
+          const croner = new Croner(expression, {
+            timezone: timeZone,
+            fixedTimeRule: 'no-wildcard',
+            sloppyRanges: true,
+            paused: true,
+          });
+          const releasedTicks = listUpTo(end, from, (at) => croner.nextRun(new Date(at))?.getTime());
+          expect(releasedTicks.filter((tick) => firings.includes(tick) && !ticks.includes(tick))).toEqual([]);
+        }),
+        {
+          ...propertyRuns(50), // The seed is the same in every run, because the assertions describe only the known quirks of `cron`.
+          seed: changes.findIndex(([zone, at]) => zone === timeZone && at === time),
+        },
+      );
+    },
+  );
 });

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { NestFactory } from '@nestjs/core';
 import { EventEmitter2, EventEmitterModule } from '@nestjs/event-emitter';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Locked, LockModule, memory } from 'nestjs-locked';
 import pMap from 'p-map';
 import { Call } from './call.mjs';
@@ -46,7 +46,7 @@ const events = app.get(EventEmitter2).on('event', runListener);
 const ledger = { db, service: app.get(Service), events, calls: [], tasks: [] };
 
 /** A third of the calls make a mistake, and the others have none. Each call also gets numbers for its own choices. */
-function generatePlans() {
+async function generatePlans() {
   const mistakes = listMistakes(db);
   const weighted = mistakes.map((mistake) => ({ weight: mistake.weight, arbitrary: fc.constant(mistake) }));
   const plan = fc.record({
@@ -56,7 +56,7 @@ function generatePlans() {
     ),
     choices: fc.array(fc.nat(), { minLength: 12, maxLength: 12 }),
   });
-  const plans = fc.sample(plan, { seed, numRuns: count, unbiased: true });
+  const plans = await fc.sample(plan, { seed, numRuns: count, plugins: [fc.unbiased()] });
   // Every run has every kind of mistake.
   return plans.map((each, i) => (i % 10 === 0 && mistakes[i / 10] ? { ...each, mistake: mistakes[i / 10] } : each));
 }
@@ -69,7 +69,7 @@ async function runPlan({ mistake, choices }) {
 
 async function findBrokenRules() {
   const initialPool = await db.describePool();
-  await pMap(generatePlans(), runPlan, { concurrency: CONCURRENCY });
+  await pMap(await generatePlans(), runPlan, { concurrency: CONCURRENCY });
   while (ledger.tasks.length > 0) await ledger.tasks.pop();
   const stored = new Set(await db.listEntries());
   const problems = ledger.calls.flatMap((call) => call.audit(stored));

@@ -95,7 +95,8 @@ async function observeAll(comparisons, kind, open) {
   }
 }
 
-const comparisons = (onlyProgram ? [JSON.parse(onlyProgram)] : listPrograms(seeds, target.client)).map((program) => ({
+const programs = onlyProgram ? [JSON.parse(onlyProgram)] : await listPrograms(seeds, target.client);
+const comparisons = programs.map((program) => ({
   program,
 }));
 await observeAll(comparisons, 'own', openOwn);

@@ -1,5 +1,5 @@
 // A program is the body of one transaction, as JSON: `{ start, steps }`. `interpreter.mjs` defines both parts.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const PROGRAMS_PER_SEED = 5;
 
@@ -54,10 +54,12 @@ const program = fc
   )
   .map(([start, steps, added, index]) => ({ start, steps: steps.toSpliced(index % (steps.length + 1), 0, added) }));
 
-export function listPrograms(seeds, client) {
-  const generate = (seed) =>
-    fc.sample(program, { seed, numRuns: PROGRAMS_PER_SEED, unbiased: true }).map((each) => ({ seed, ...each }));
-  const programs = [...FIXED, ...seeds.flatMap(generate)];
+export async function listPrograms(seeds, client) {
+  const generate = async (seed) => {
+    const samples = await fc.sample(program, { seed, numRuns: PROGRAMS_PER_SEED, plugins: [fc.unbiased()] });
+    return samples.map((each) => ({ seed, ...each }));
+  };
+  const programs = [FIXED, ...(await Promise.all(seeds.map(generate)))].flat();
   // Prisma 6 hangs if it is closed during its own transaction, so there is nothing to compare with.
   return client === 'Prisma 6' ? programs.filter(({ steps }) => !steps.includes('close')) : programs;
 }

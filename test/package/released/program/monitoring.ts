@@ -3,7 +3,7 @@ import { deepEqual, equal, match } from 'node:assert/strict';
 import { subscribe } from 'node:diagnostics_channel';
 import { metrics, trace } from '@opentelemetry/api';
 import { MeterProvider } from '@opentelemetry/sdk-metrics';
-import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-base';
+import { InMemorySpanExporter, SimpleSpanProcessor, TracerProvider } from '@opentelemetry/sdk-trace';
 import { Registry as PrometheusIoRegistry } from '@prometheus-io/client';
 import { Locker, type LockEvent, LockService, memory } from 'nestjs-locked';
 import { instrumentLocks, LockOpenTelemetryModule } from 'nestjs-locked/opentelemetry';
@@ -17,7 +17,7 @@ const exporter = new InMemorySpanExporter();
 
 export async function useMonitoring(): Promise<void> {
   metrics.setGlobalMeterProvider(new MeterProvider());
-  trace.setGlobalTracerProvider(new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }));
+  trace.setGlobalTracerProvider(new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] }));
 
   await useModules();
   await useWithoutNest();

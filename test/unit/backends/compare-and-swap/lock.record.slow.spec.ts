@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   digestOwner,
   formatLockRecord,
@@ -87,15 +87,15 @@ describe('the lock record', () => {
     });
   });
 
-  it('parses every record that it formats', () => {
-    fc.assert(
+  it('parses every record that it formats', async () => {
+    await fc.assert(
       fc.property(records, (record) => expect(parseLockRecord(formatLockRecord(record), WRITTEN_AT)).toEqual(record)),
       propertyRuns(1_000),
     );
   });
 
-  it('refuses arbitrary text and JSON', () => {
-    fc.assert(
+  it('refuses arbitrary text and JSON', async () => {
+    await fc.assert(
       fc.property(fc.oneof(fc.string({ unit: 'binary' }), fc.json()), (text) =>
         expect(() => parseLockRecord(text, WRITTEN_AT)).toThrow(UnreadableRecordError),
       ),
@@ -103,10 +103,10 @@ describe('the lock record', () => {
     );
   });
 
-  it('refuses or completely understands a record with changed characters', () => {
+  it('refuses or completely understands a record with changed characters', async () => {
     const texts = fc.oneof(fc.constant(EXAMPLE), records.map(formatLockRecord));
     const insertions = fc.string({ unit: fc.constantFrom(...'019-+.e"[]{},:xs '.split('')), maxLength: 3 });
-    fc.assert(
+    await fc.assert(
       fc.property(texts, fc.nat(), fc.nat(3), insertions, (text, position, removed, inserted) => {
         const at = position % text.length;
         expectRefusedOrPreserved(text.slice(0, at) + inserted + text.slice(at + removed));
@@ -115,10 +115,10 @@ describe('the lock record', () => {
     );
   });
 
-  it('refuses or completely understands a record in which one value is replaced or added', () => {
+  it('refuses or completely understands a record in which one value is replaced or added', async () => {
     const values = [...EXAMPLE.matchAll(/(?<=[:[,])(?:"[^"]*"|\d+)(?=[,\]}])/g)];
     const replacements = fc.oneof(fc.json({ maxDepth: 1 }), fc.constantFrom('1.5', '-1', '1e99', '"+1e3"', '1,"z":1'));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...values), replacements, fc.boolean(), ({ index, 0: old }, value, isAdded) => {
         const replacement = isAdded ? `${old},${value}` : value;
         expectRefusedOrPreserved(EXAMPLE.slice(0, index) + replacement + EXAMPLE.slice(index + old.length));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { RECIPES } from '../../../../lib/backends/zookeeper/recipe/lock-node.js';
 import { hasWaiters, getQueuePosition } from '../../../../lib/backends/zookeeper/recipe/queue.js';
 import { propertyRuns } from '../../../support/rounds.js';
@@ -54,12 +54,12 @@ function getExpectedHolders(names: readonly string[]): string[] {
 }
 
 describe("a key's queue in ZooKeeper", () => {
-  it('immediately grants the key to exactly the expected holders, for any sequence of arrivals and departures', () => {
+  it('immediately grants the key to exactly the expected holders, for any sequence of arrivals and departures', async () => {
     const step = fc.oneof(
       fc.record({ enter: fc.constantFrom(1, 2, 3, 5, Infinity) }),
       fc.record({ leave: fc.nat({ max: 20 }) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const queue = new Queue();
         for (const action of steps) {

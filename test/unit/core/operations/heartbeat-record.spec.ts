@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { findBlockingChains } from '../../../../lib/core/operations/blocking-chains.js';
 import { findOtherKeys } from '../../../../lib/core/operations/call-keys.js';
 import {
@@ -26,9 +26,9 @@ describe('the heartbeat record', () => {
     expect(toAsciiJson(parseHeartbeat(extended)!)).toBe(extended);
   });
 
-  test('a record with any value in any field is either rejected or can be listed', () => {
+  test('a record with any value in any field is either rejected or can be listed', async () => {
     const fields = [...STORED.matchAll(/"(\w+)":/g)].map(([, name]) => name!);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...fields), fc.jsonValue(), (field, value) => {
         const text = JSON.stringify(record, (name, original: unknown) => (name === field ? value : original));
         const parsed = parseHeartbeat(text);
@@ -60,9 +60,9 @@ describe('the heartbeat record', () => {
     expect(reads).toBeLessThan(5 * holders.length);
   });
 
-  test('a fitted record stays within the limit, round-trips, and counts what it omits', () => {
+  test('a fitted record stays within the limit, round-trips, and counts what it omits', async () => {
     const keys = fc.array(fc.string({ unit: 'binary', maxLength: 120 }), { maxLength: 30 });
-    fc.assert(
+    await fc.assert(
       fc.property(keys, keys, fc.constantFrom(1_000, 16_000), (held, awaited, maxLength) => {
         const full: HeartbeatRecord = {
           ...record,

@@ -1,7 +1,7 @@
 // Runs the rounds of one seed in a NestJS application, and sends the broken rules to its parent. Uses the built package.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { NestFactory } from '@nestjs/core';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Locked, LockModule, LockService, memory } from 'nestjs-locked';
 import pMap from 'p-map';
 import { openMongodb } from '../mongodb.database.mjs';
@@ -47,16 +47,18 @@ const ledger = {
   tasks: [],
 };
 
-function generateRounds() {
+async function generateRounds() {
   const faults = listFaults(ledger);
   const choices = fc.array(fc.nat(), { minLength: 61, maxLength: 61 });
-  const samples = fc.sample(choices, { seed, numRuns: faults.length, unbiased: true });
+  const samples = await fc.sample(choices, { seed, numRuns: faults.length, plugins: [fc.unbiased()] });
   return faults.map((fault, i) => new Round(ledger, fault, samples[i]));
 }
 
 async function findBrokenRules() {
   const initialPool = await db.describePool();
-  await pMap(generateRounds(), (round) => round.play().then(() => watchdog.refresh()), { concurrency: POOL_SIZE });
+  await pMap(await generateRounds(), (round) => round.play().then(() => watchdog.refresh()), {
+    concurrency: POOL_SIZE,
+  });
   await Promise.all(ledger.tasks);
   // A client may still be sending the ROLLBACK of a call that has already failed.
   while (await db.hasOpenTransaction()) await sleep(50);

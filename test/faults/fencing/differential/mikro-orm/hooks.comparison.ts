@@ -1,7 +1,7 @@
 // Runs programs without parallel branches, whose hooks only read, through `em.transactional()` and through a fenced
 // transaction that a method has joined. Finds where the stored rows or the errors differ.
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Run } from '../../../../support/fencing/mikro-orm/library.fixture.mjs';
 import { anyKeyOf } from './any-key-of.js';
 import { defineChanges, defineReads, type Library } from './hooks.steps.js';
@@ -24,7 +24,7 @@ const ROWS = `
 
 const EVENTS = ['beforeCreate', 'afterCreate', 'beforeUpdate', 'afterUpdate', 'beforeDelete', 'afterDelete'] as const;
 
-export function generatePrograms(library: Library, seed: number, count: number): Program[] {
+export function generatePrograms(library: Library, seed: number, count: number): Promise<Program[]> {
   const program = fc.record({
     hooks: fc.array(fc.tuple(fc.constantFrom(...EVENTS), anyKeyOf(defineReads(library))), {
       minLength: 1,
@@ -33,7 +33,7 @@ export function generatePrograms(library: Library, seed: number, count: number):
     populate: fc.subarray<Program['populate'][number]>(['files', 'tags']),
     steps: fc.array(fc.tuple(anyKeyOf(defineChanges(library)), fc.nat(1)), { minLength: 1, maxLength: 6 }),
   });
-  return fc.sample(program, { seed, numRuns: count, unbiased: true });
+  return fc.sample<Program>(program, { seed, numRuns: count, plugins: [fc.unbiased()] });
 }
 
 async function runProgram(library: Library, { populate, steps }: Program): Promise<void> {

@@ -1,7 +1,7 @@
 // Runs the calls of a request through `em.transactional()` and through `transaction: true`, and finds where they differ.
 import { isDeepStrictEqual } from 'node:util';
 import type { EntityManager, FlushEventArgs } from '@mikro-orm/postgresql';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { startApplication } from '../../../../support/fencing/mikro-orm/application.fixture.js';
 import { collectGarbage } from '../../../../support/fencing/mikro-orm/collect-garbage.js';
 import type { Driver, Version } from '../../../../support/fencing/mikro-orm/versions.fixture.js';
@@ -66,7 +66,11 @@ export async function open(version: Version, clientUrl: string, forceUndefined: 
   return { em: orders.em, driver: orders.driver, app, forceUndefined, flushed, ...defineSteps(orders) };
 }
 
-export function generatePrograms({ reads, writes, forceUndefined }: Setup, seed: number, count: number): Program[] {
+export function generatePrograms(
+  { reads, writes, forceUndefined }: Setup,
+  seed: number,
+  count: number,
+): Promise<Program[]> {
   const steps = <T extends object>(table: T, minLength: number, maxLength: number) =>
     fc.array(fc.tuple(anyKeyOf(table), fc.constantFrom(1, 2)), { minLength, maxLength });
   const oneIn = (n: number) => fc.nat(n - 1).map((value) => value === 0);
@@ -83,10 +87,10 @@ export function generatePrograms({ reads, writes, forceUndefined }: Setup, seed:
     .filter(
       ({ unflushed, method }) => !unflushed.some((a) => method.some((b) => ALLOWED.unflushedChanges.conflicts(a, b))),
     );
-  return fc.sample(fc.array(call, { minLength: 2, maxLength: 3 }), {
+  return fc.sample<Program>(fc.array(call, { minLength: 2, maxLength: 3 }), {
     seed: forceUndefined ? -seed : seed,
     numRuns: count,
-    unbiased: true,
+    plugins: [fc.unbiased()],
   });
 }
 
