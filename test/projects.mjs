@@ -90,7 +90,7 @@ export const PROJECTS = {
   cassandra: {
     command: 'test:extras',
     tags: ['cassandra'],
-    needs: ['cassandra', ...BACKENDS, 'gcc', 'faketime'],
+    needs: ['cassandra', 'java-17', ...BACKENDS, 'gcc', 'faketime'],
     serial: 'always',
   },
   extras: {

@@ -75,7 +75,7 @@ public class Workers {
             thread.start();
         }
         for (Thread thread : threads) thread.join();
-        return logs.stream().flatMap(List::stream).collect(Collectors.toList());
+        return logs.stream().flatMap(List::stream).toList();
     }
 
     /** CLOCK_MONOTONIC in ms. */

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { findOrInstall } from '../../test/support/servers/programs.js';
+import { locate } from '../../test/support/servers/programs.js';
 
 const SOURCES = 'bench/peers';
 
@@ -25,7 +25,7 @@ export interface JavaProgram {
 export async function prepareJavaProgram({ name, jar }: JavaLibrary): Promise<JavaProgram> {
   const pom = resolve(`tools/bench/${name.toLowerCase()}.pom.xml`);
   const sources = ['Workers.java', `${name}Workers.java`].map((file) => join(SOURCES, file));
-  const javaVersion = await run('javac', 'default-jdk-headless', ['--version']);
+  const javaVersion = await run('javac', ['--version']);
   const hash = createHash('sha256').update(javaVersion);
   for (const file of [pom, ...sources]) hash.update(readFileSync(file));
   const folder = resolve('node_modules/.cache/bench', `${name}-${hash.digest('hex').slice(0, 12)}`);
@@ -33,8 +33,8 @@ export async function prepareJavaProgram({ name, jar }: JavaLibrary): Promise<Ja
   const stamp = join(folder, 'complete');
   if (!existsSync(stamp)) {
     process.stderr.write(`  Downloading ${name} with Maven …\n`);
-    await run('mvn', 'maven', ['-q', '-B', '-f', pom, 'dependency:copy-dependencies', `-DoutputDirectory=${folder}`]);
-    await run('javac', 'default-jdk-headless', ['-proc:none', '-cp', classPath, '-d', folder, ...sources]);
+    await run('mvn', ['-q', '-B', '-f', pom, 'dependency:copy-dependencies', `-DoutputDirectory=${folder}`]);
+    await run('javac', ['--release', '25', '-proc:none', '-cp', classPath, '-d', folder, ...sources]);
     writeFileSync(stamp, '');
   }
   // Curator's dependencies include a second logging library, which would print its debug messages to stdout.
@@ -45,8 +45,8 @@ export async function prepareJavaProgram({ name, jar }: JavaLibrary): Promise<Ja
   };
 }
 
-async function run(program: string, debianPackage: string, args: readonly string[]): Promise<string> {
-  const path = await findOrInstall({ program, packages: [debianPackage] }, process.env);
-  if (!path) throw new Error(`This benchmark needs ${program} (Debian: apt-get install ${debianPackage}).`);
+async function run(program: string, args: readonly string[]): Promise<string> {
+  const path = locate(program, process.env);
+  if (!path) throw new Error(`This benchmark needs JDK 25 and Maven 3.10, but ${program} is not on the PATH.`);
   return (await promisify(execFile)(path, args)).stdout;
 }

@@ -15,6 +15,11 @@ runs:
         micromamba-binary-path: /usr/local/bin/micromamba
         init-shell: none
 
+    - uses: actions/setup-java@v5
+      with:
+        distribution: temurin
+        java-version: 25
+
     - name: Fail instead of leaving out the specs of a missing server
       shell: bash
       run: echo LOCKED_REQUIRE_SERVERS=1 >> "$GITHUB_ENV"

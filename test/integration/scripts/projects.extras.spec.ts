@@ -55,6 +55,6 @@ it('newest.yml has a job for each group of specs that test:newest runs', () => {
 
 it('ci.yml has a job for every version', () => {
   const selections = readMatrix('ci.yml', 'arguments').map((line) => readTestOptions(line.split(' '), {}).selection);
-  const selected = selections.flatMap((selection) => selectVersions(selection, 24));
+  const selected = selections.flatMap((selection) => selectVersions(selection));
   expect(listTested(selected, listSpecsOf(readMatrix('ci.yml', 'project')))).toEqual(VERSION_NAMES);
 });

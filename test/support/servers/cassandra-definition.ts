@@ -75,7 +75,7 @@ export interface NodeOptions {
 export function createCassandraDefinition(options: NodeOptions = {}): ServerDefinition {
   return {
     variable: 'LOCKED_CASSANDRA_URL',
-    ...PROGRAMS.java,
+    ...PROGRAMS['java-17'],
     containerPort: 9042,
     ready: /Startup complete/,
     prepare: (context) => prepare(context, options),

@@ -1,6 +1,7 @@
 import { findRabbitMqServer, findZookeeperClassPath } from './installations.mjs';
 
 const ARCHITECTURE = { x64: 'x86_64-linux-gnu', arm64: 'aarch64-linux-gnu' }[process.arch] ?? process.arch;
+const DEBIAN_ARCHITECTURE = process.arch === 'x64' ? 'amd64' : process.arch;
 
 export const LIBFAKETIME = `/usr/lib/${ARCHITECTURE}/faketime/libfaketime.so.1`;
 export const LIBC = `/lib/${ARCHITECTURE}/libc.so.6`;
@@ -20,6 +21,11 @@ export const PROGRAMS = {
   faketime: { program: 'faketime', packages: ['faketime'], files: [LIBFAKETIME] },
   gcc: { program: 'gcc', packages: ['gcc', 'libc6-dev'], files: ['/usr/include/dlfcn.h'] },
   java: { program: 'java', packages: ['default-jre-headless'] },
+  /** For Cassandra 5.0, which installs a security manager. Java 25 no longer allows that. */
+  'java-17': {
+    program: `/usr/lib/jvm/java-17-openjdk-${DEBIAN_ARCHITECTURE}/bin/java`,
+    packages: ['openjdk-17-jre-headless'],
+  },
   maven: { program: 'mvn', packages: ['maven'] },
   python: { program: 'python3', packages: ['python3'] },
   chromium: { program: 'chromium', packages: ['chromium'] },

@@ -1,5 +1,5 @@
 import { accessSync, constants, existsSync, readdirSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { delimiter, join, resolve } from 'node:path';
 
 /**
  * Returns the full path of a program, if the program and its other files exist.
@@ -15,14 +15,14 @@ export function findProgram({ program, files = [], findServer, folders }, env) {
 /**
  * Returns the full path of a program on the PATH or, failing that, in one of the extra folders.
  *
- * @param {string} program
+ * @param {string} program a name, or a full path
  * @param {NodeJS.ProcessEnv} env
  * @param {readonly string[]} extraFolders
  */
 export function locate(program, env, extraFolders = []) {
   const onPath = (env['PATH'] ?? '').split(delimiter).filter((folder) => folder !== '');
   const folders = [...onPath, ...extraFolders.flatMap(expandVersions)];
-  return folders.map((folder) => join(folder, program)).find(isExecutable);
+  return folders.map((folder) => resolve(folder, program)).find(isExecutable);
 }
 
 /** Expands a folder pattern in which `*` stands for a version. The highest version comes first. */
