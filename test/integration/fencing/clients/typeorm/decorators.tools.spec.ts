@@ -3,8 +3,16 @@ import { runNode } from '../../../../support/processes/run-node.js';
 
 const bank = useBank('postgres');
 
+/** typeorm-transactional announces that its version 1 drops cls-hooked, and waits for hooks. */
+const DISABLED_WARNINGS = ['DEP001', 'DEP004'].map((code) => `--disable-warning=TYPEORM_TRANSACTIONAL_${code}`);
 const runChild = (library: string, ...modes: string[]) =>
-  runNode(['test/integration/fencing/clients/typeorm/decorators.child.mjs', library, bank.url, ...modes]);
+  runNode([
+    ...DISABLED_WARNINGS,
+    'test/integration/fencing/clients/typeorm/decorators.child.mjs',
+    library,
+    bank.url,
+    ...modes,
+  ]);
 
 it.each([
   ['typeorm-transactional', 'CLS_HOOKED'],

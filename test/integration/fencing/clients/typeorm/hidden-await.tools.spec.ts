@@ -8,9 +8,8 @@ const runChild = (call: string, innerOptions = {}, outerOptions = {}) =>
   runNode([CHILD, bank.url, call, JSON.stringify(innerOptions), JSON.stringify(outerOptions)]);
 
 describe('a nested call behind @Transactional() of typeorm-transactional', () => {
-  it('fails with an error that names the decorator, and advises `reentrant: true` for it', async () => {
-    const output = expect.stringMatching(/Orders\.reserve.*@Transactional\(\).*set `reentrant: true` on it/);
-    expect(await runChild('awaited', { wait: 100 })).toEqual({ code: 1, output });
+  it('joins the lease without a warning if it is awaited', async () => {
+    expect(await runChild('awaited', { wait: 100 })).toEqual({ code: 0, output: 'reserved\npaid\n' });
   });
 
   it('joins the lease without a warning if it is awaited and has `reentrant: true`', async () => {
