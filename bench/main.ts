@@ -31,7 +31,6 @@ const program: Command = new Command('npm run bench --')
     `Compares nestjs-locked with baselines and other lock libraries.\nBenchmarks: ${Object.keys(BENCHMARKS).join(', ')}`,
   )
   .argument('[names...]', 'the benchmarks to run (default: all)')
-  // scripts/bench.mjs handles this option.
   .option('--rounds <n>', 'rounds per benchmark', parsePositiveInteger, 5)
   .option('--seconds <n>', 'how long each case is measured per round', parsePositiveInteger, 2)
   .option('--all', 'show each case at every retry interval, not only at its best', false)

@@ -1,6 +1,6 @@
 // Runs before any package is installed, so it may only import Node's own modules.
 import { spawnSync } from 'node:child_process';
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { ROOT, ScriptError } from './script.mjs';
 
@@ -10,7 +10,7 @@ const CI_OPTIONS = [
   ...['--fetch-retry-mintimeout=1000', '--fetch-retry-maxtimeout=5000'],
 ];
 const REGISTRY_SETTING =
-  /^npm_config_(@|\/\/|registry|cache|userconfig|globalconfig|nodedir|ca(file)?$|strict_ssl|(https?_|no_?)?proxy)/i;
+  /^npm_config_(@|\/\/|registry|cache|userconfig|globalconfig|ca(file)?$|strict_ssl|(https?_|no_?)?proxy)/i;
 
 /** Keeps the registry settings of an outer npm process and drops its other options (`json`, `omit`, `dry_run` …). */
 export function innerEnvironment(env = process.env) {
@@ -23,11 +23,11 @@ export function innerEnvironment(env = process.env) {
  *
  * @returns a note for `stage()`
  */
-export function install(folder = '.', { runScripts = false } = {}) {
+export function install(folder = '.') {
   const cwd = join(ROOT, folder);
   if (matchesLockFile(cwd)) return '(up to date)';
   console.error(`Installing the packages of ${join(folder, 'package-lock.json')} …`);
-  const args = ['ci', ...CI_OPTIONS, `--ignore-scripts=${!runScripts}`];
+  const args = ['ci', ...CI_OPTIONS, '--ignore-scripts'];
   const options = { cwd, env: innerEnvironment(), stdio: ['ignore', 2, 2], shell: process.platform === 'win32' };
   const { status } = spawnSync('npm', args, options);
   if (status === 0) return '';
@@ -41,18 +41,8 @@ export function install(folder = '.', { runScripts = false } = {}) {
  */
 export function installBetterSqlite3() {
   const folder = 'tools/better-sqlite3';
+  install(folder);
   const modules = join(ROOT, folder, 'node_modules');
-  // The binary only works with the Node version that it was built for.
-  const probe = spawnSync(process.execPath, ['-e', "require('./better-sqlite3')(':memory:')"], { cwd: modules });
-  if (probe.status !== 0) {
-    rmSync(modules, { recursive: true, force: true });
-    const hasToolchain = ['g++', 'make', 'python3'].every((program) => !spawnSync(program, ['--version']).error);
-    const apt = ['scripts/apt-install.sh', 'g++', 'make', 'python3'];
-    if (!hasToolchain && spawnSync('sh', apt, { cwd: ROOT, stdio: ['ignore', 2, 2] }).status !== 0) {
-      console.error('If no prebuilt better-sqlite3 can be downloaded, install g++, make and python3.');
-    }
-  }
-  install(folder, { runScripts: true });
   return { NODE_PATH: [modules, process.env.NODE_PATH].filter(Boolean).join(delimiter) };
 }
 
