@@ -2,7 +2,6 @@ import type { Server } from 'node:http';
 import { applyDecorators, Controller, type INestApplication, Injectable, SetMetadata, type Type } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { oc } from '@orpc/contract';
-import { Implement } from '@orpc/nest';
 import { openapi } from '@orpc/openapi';
 import { implement, ORPCError } from '@orpc/server';
 import { initContract } from '@ts-rest/core';
@@ -11,6 +10,7 @@ import request from 'supertest';
 import { detached, LockBusyError, Locked, LockModule, memory, UseLock } from 'nestjs-locked';
 import { captureWarnings } from '../../support/capture-warnings.js';
 import { callWhileHeldAndFree, getResultOrCode } from '../../support/nest/application.js';
+import { IS_NESTJS_10 } from '../../support/nestjs-version.js';
 
 type Work = () => Promise<string>;
 
@@ -36,28 +36,40 @@ function rethrowForOrpc(error: unknown): never {
 const toFunction = (work: Work) => async () => ({ status: 200, body: await work() });
 const toProcedure = (work: Work) => implement(orpc.pay).handler(() => work().catch(rethrowForOrpc));
 
-const ROUTES: HandlerKind[] = [
-  { title: 'a ts-rest route', decorator: TsRestHandler(tsRest.pay), createResult: toFunction },
-  { title: 'an oRPC procedure', decorator: Implement(orpc.pay) as MethodDecorator, createResult: toProcedure },
-];
+async function loadOrpc(): Promise<{ route: HandlerKind; routers: HandlerKind[] }> {
+  const { Implement } = await import('@orpc/nest');
+  return {
+    route: { title: 'an oRPC procedure', decorator: Implement(orpc.pay) as MethodDecorator, createResult: toProcedure },
+    routers: [
+      {
+        title: 'an oRPC router',
+        decorator: Implement(orpc) as MethodDecorator,
+        createResult: (work) => ({ pay: toProcedure(work) }),
+      },
+      {
+        title: 'a nested oRPC router',
+        decorator: Implement({ orders: orpc }) as MethodDecorator,
+        createResult: (work) => ({ orders: { pay: toProcedure(work) } }),
+      },
+    ],
+  };
+}
+
+/** `@orpc/nest` requires NestJS 11, and does not load on NestJS 10. */
+const ORPC = IS_NESTJS_10 ? undefined : await loadOrpc();
+
+const TS_REST_ROUTE: HandlerKind = {
+  title: 'a ts-rest route',
+  decorator: TsRestHandler(tsRest.pay),
+  createResult: toFunction,
+};
 const TS_REST_ROUTER: HandlerKind = {
   title: 'a ts-rest router',
   decorator: TsRestHandler(tsRest),
   createResult: (work) => ({ pay: toFunction(work) }),
 };
-const ORPC_ROUTERS: HandlerKind[] = [
-  {
-    title: 'an oRPC router',
-    decorator: Implement(orpc) as MethodDecorator,
-    createResult: (work) => ({ pay: toProcedure(work) }),
-  },
-  {
-    title: 'a nested oRPC router',
-    decorator: Implement({ orders: orpc }) as MethodDecorator,
-    createResult: (work) => ({ orders: { pay: toProcedure(work) } }),
-  },
-];
-const ROUTERS = [TS_REST_ROUTER, ...ORPC_ROUTERS];
+const ROUTES = ORPC ? [TS_REST_ROUTE, ORPC.route] : [TS_REST_ROUTE];
+const ROUTERS = [TS_REST_ROUTER, ...(ORPC?.routers ?? [])];
 
 const locked = Locked('order', { wait: 0 }) as MethodDecorator;
 const useLock = UseLock(() => 'order', { wait: 0 });
@@ -178,26 +190,26 @@ describe.each(ROUTERS)('@UseLock on $title', ({ decorator, createResult }) => {
   });
 });
 
-describe('@UseLock above the decorator of a router, on a method with other metadata', () => {
-  it('is refused for a ts-rest router', async () => {
-    const { decorator, createResult } = TS_REST_ROUTER;
-    await expectRefusal(createController([metadata, useLock, decorator], createResult(probe)));
-  });
+it('refuses @UseLock above the decorator of a ts-rest router also if the method has other metadata', async () => {
+  const { decorator, createResult } = TS_REST_ROUTER;
+  await expectRefusal(createController([metadata, useLock, decorator], createResult(probe)));
+});
 
-  it.each(ORPC_ROUTERS)(
-    'protects $title, whose routes inherit its interceptor',
+if (ORPC) {
+  it.each(ORPC.routers)(
+    '@UseLock protects $title from above its decorator if the method has other metadata',
     async ({ decorator, createResult }) => {
       await start(createController([metadata, useLock, decorator], createResult(probe)));
       await expectProtection();
     },
   );
-});
 
-it('oRPC answers a lock error with 500 unless it is rethrown as an ORPCError', async () => {
-  const procedure = implement(orpc.pay).handler(() => app.get(Payments).pay());
-  await start(createController([Implement(orpc.pay) as MethodDecorator], procedure));
-  expect(await getStatuses()).toEqual([500, 200]);
-});
+  it('oRPC answers a lock error with 500 unless it is rethrown as an ORPCError', async () => {
+    const procedure = implement(orpc.pay).handler(() => app.get(Payments).pay());
+    await start(createController([ORPC.route.decorator], procedure));
+    expect(await getStatuses()).toEqual([500, 200]);
+  });
+}
 
 it('does not warn about @TsRest, whose method does the work itself', async () => {
   @Controller()
