@@ -2,7 +2,15 @@
 import type { Schedule } from 'nestjs-locked/core';
 
 /** The first storage format that has each kind of record. */
-export const FIRST_FORMAT = { marks: 2, catalogue: 3, claims: 4, lateRuns: 6, jobFacts: 7, generations: 7 };
+export const FIRST_FORMAT = {
+  marks: 2,
+  catalogue: 3,
+  claims: 4,
+  lateRuns: 6,
+  jobFacts: 7,
+  generations: 7,
+  jobRecovery: 8,
+};
 
 export const NAMESPACE = 'shop';
 
@@ -16,6 +24,9 @@ export const KEYS = {
   crashedJob: 'cleanup',
   lateJob: 'backup',
   pausedJob: 'settle',
+  skippedJob: 'remind',
+  idlyResumedJob: 'archive',
+  lostJob: 'reindex',
   cachedValue: 'prices',
   cachedNull: 'discount',
   invalidatedValue: 'rates',
@@ -53,4 +64,6 @@ export interface Results {
   claimToken?: string;
   claimExpiresAt?: string;
   nestjsLockToken?: number;
+  /** When the release found that the backend had lost the record of `KEYS.lostJob`. */
+  historyLostAt?: string;
 }

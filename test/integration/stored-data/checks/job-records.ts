@@ -1,5 +1,6 @@
 import { currentTick, StaleTokenError } from 'nestjs-locked/core';
 import { commitFenced } from '../application/fenced-database.js';
+import { overwriteMark } from '../application/overwrite-mark.js';
 import { HOUR_MS, hourlyFrom, KEYS, MINUTE_MS, NAMESPACE, PAUSE_REASON } from '../scenario.js';
 import type { GetRestored, Restored } from '../use-fixture.js';
 
@@ -82,6 +83,57 @@ export function testJobFacts(getRestored: GetRestored): void {
     await expect(ring(restored, KEYS.pausedJob, restored.results.startedAt + MINUTE_MS)).resolves.toEqual([]);
     expect((await restored.locker.jobStatus(KEYS.pausedJob)).paused?.reason).toBe(PAUSE_REASON);
   });
+}
+
+export function testJobRecovery(getRestored: GetRestored): void {
+  it('skips the ticks up to a resumption with skip, and runs a later one', async () => {
+    await expectSkippedUntilRecording(getRestored(), KEYS.skippedJob);
+  });
+
+  it('ends a lost pause at the resumption that found no pause, and skips its ticks', async () => {
+    const restored = getRestored();
+    const { locker, results } = restored;
+    const key = KEYS.idlyResumedJob;
+    const pause = { since: results.startedAt, reason: PAUSE_REASON };
+
+    // This process learns of a pause from before the resumption. The backend then has the recorded facts again.
+    const recorded = await overwriteMark(locker, `${key}#job-facts`, JSON.stringify({ v: 1, pause }));
+    locker.job(key, hourlyFrom(results.startedAt));
+    await expect(locker.pauseJob(key, { reason: PAUSE_REASON })).resolves.toBe(false);
+    await overwriteMark(locker, `${key}#job-facts`, recorded);
+
+    await expectSkippedUntilRecording(restored, key);
+  });
+
+  it('reports when the history of a job was lost', async () => {
+    const { locker, results } = getRestored();
+
+    await expect(locker.jobStatus(KEYS.lostJob)).resolves.toMatchObject({
+      lastRun: undefined,
+      historyLostAt: new Date(results.historyLostAt!),
+    });
+  });
+
+  it('continues the revision of the jobs, with the same hash for the same job', async () => {
+    const { locker } = getRestored();
+    const readRevision = async () => (await locker.marks!.read('nestjs-locked#jobs.revision')).text;
+    const revision = await readRevision();
+    // This job was the first that the release paused.
+    const [, hashOfPausedJob] = revision!.split(' ');
+
+    await locker.pauseJob(KEYS.pausedJob, { reason: PAUSE_REASON });
+
+    await expect(readRevision()).resolves.toBe(`${revision} ${hashOfPausedJob}`);
+  });
+}
+
+/** A recording takes less than a minute, so the job was resumed between these two ticks. */
+async function expectSkippedUntilRecording(restored: Restored, key: string): Promise<void> {
+  const skippedTick = restored.results.startedAt;
+  const laterTick = skippedTick + MINUTE_MS;
+
+  await expect(ring(restored, key, skippedTick)).resolves.toEqual([]);
+  await expect(ring(restored, key, laterTick)).resolves.toEqual([{ tick: laterTick, attempt: 1 }]);
 }
 
 /** Fires the timer of a job while `tick` is due, and returns the runs that it causes. */

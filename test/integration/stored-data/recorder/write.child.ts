@@ -4,6 +4,7 @@ import { type LockBackend, Locker } from 'nestjs-locked/core';
 import { backendFromUrl } from '../../../support/clients/backend-from-url.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
 import { commitFenced, createFenceTable } from '../application/fenced-database.js';
+import { overwriteMark } from '../application/overwrite-mark.js';
 import { toCache } from '../application/to-cache.js';
 import { withLockedStore } from '../application/with-locked-store.js';
 import {
@@ -86,6 +87,30 @@ async function writeJobFacts(): Promise<void> {
   await locks.pauseJob(KEYS.pausedJob, { reason: PAUSE_REASON });
 }
 
+/** The unfinished run keeps `resumeJob()` from settling the tick in the job record, so only `skippedUntil` skips it. */
+async function writeSkippedTick(): Promise<void> {
+  await startEndlessRun(KEYS.skippedJob, {});
+  await locks.pauseJob(KEYS.skippedJob, { reason: PAUSE_REASON });
+  await locks.resumeJob(KEYS.skippedJob, { skip: true });
+}
+
+async function writeIdleResume(): Promise<void> {
+  locks.job(KEYS.idlyResumedJob, schedule);
+  await locks.resumeJob(KEYS.idlyResumedJob, { skip: true });
+}
+
+async function writeLostHistory() {
+  await locks.job(KEYS.lostJob, schedule).ring(() => undefined);
+  await overwriteMark(locks, KEYS.lostJob, '{}');
+  // After a pause, the next poll checks the job. It notes the loss, and then restores the record.
+  await locks.pauseJob(KEYS.lostJob, { reason: PAUSE_REASON });
+  await untilMarkContains(`${NAMESPACE}:${KEYS.lostJob}`, '"settled"');
+
+  const { historyLostAt } = await locks.jobStatus(KEYS.lostJob);
+  if (!historyLostAt) throw new Error('The loss of the job record was not noted.');
+  return { historyLostAt: historyLostAt.toISOString() };
+}
+
 /** Leaves the value of a load that was overtaken by the invalidation, as a process of 1.10.0 can. */
 async function writeGeneration(): Promise<void> {
   await locks.refresh(toCache(cache), KEYS.invalidatedValue, { fresh: HOUR_MS }, () => CACHED_VALUE);
@@ -145,6 +170,12 @@ if (format >= FIRST_FORMAT.claims) Object.assign(results, await writeClaims());
 
 if (format >= FIRST_FORMAT.jobFacts) await writeJobFacts();
 if (format >= FIRST_FORMAT.generations) await writeGeneration();
+
+if (format >= FIRST_FORMAT.jobRecovery) {
+  await writeSkippedTick();
+  await writeIdleResume();
+  Object.assign(results, await writeLostHistory());
+}
 
 if (format >= FIRST_FORMAT.lateRuns) {
   await startEndlessRun(KEYS.lateJob, { maxHold: 1_000 });
