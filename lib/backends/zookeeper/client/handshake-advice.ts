@@ -14,6 +14,8 @@ type SocketError = NodeJS.ErrnoException | undefined;
 const UNKNOWN_CA_CODE = /SELF_SIGNED|^UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)|^CERT_SIGNATURE_FAILURE$/;
 /** Matches the message, because the code is only `EPROTO` if the alert interrupts a write. */
 const CERTIFICATE_ALERT = /alert (\w+ )?(certificate|unknown ca)/;
+/** A server on Java 25 sends this for a missing client certificate, but also if it shares no cipher with the client. */
+const HANDSHAKE_ALERT = /alert handshake failure/;
 
 /** @param error `undefined` if the server closed the connection in an orderly way */
 export function explainPlainFailure(error: SocketError): string | undefined {
@@ -42,6 +44,13 @@ export function explainTlsFailure(error: SocketError, server: Server, options: C
     return `${address} rejected the connection. ${explainClientCertificate(options)}`;
   }
 
+  if (HANDSHAKE_ALERT.test(error?.message ?? '') && !hasClientCertificate(options)) {
+    return (
+      `${address} rejected the TLS handshake. If it requires a client certificate, set \`sslcert\` and \`sslkey\`, or ` +
+      '`tls.cert` and `tls.key`. Otherwise check its TLS versions and ciphers.'
+    );
+  }
+
   if (isClosedByServer(error) || code === 'ERR_SSL_WRONG_VERSION_NUMBER') {
     return (
       `${address} ended the TLS connection without a reason. Check that this port is its \`secureClientPort\`. ` +
@@ -59,7 +68,7 @@ export function explainUnusableOptions(error: unknown): string {
 }
 
 function explainClientCertificate(options: ConnectionOptions): string {
-  if (!options.cert && !options.pfx && !options.secureContext) {
+  if (!hasClientCertificate(options)) {
     return 'It requires a client certificate. Set `sslcert` and `sslkey`, or `tls.cert` and `tls.key`.';
   }
 
@@ -67,6 +76,10 @@ function explainClientCertificate(options: ConnectionOptions): string {
     findValidityProblem(options) ??
     "Check that the server's trust store has the CA of the client certificate, and that neither has expired."
   );
+}
+
+function hasClientCertificate({ cert, pfx, secureContext }: ConnectionOptions): boolean {
+  return [cert, pfx, secureContext].some(Boolean);
 }
 
 function findValidityProblem({ cert }: ConnectionOptions): string | undefined {
