@@ -146,12 +146,17 @@ type AsyncMethod = (...args: never[]) => PromiseLike<unknown> | Observable<unkno
 
 type KeyArguments<Key> = Key extends (...args: infer Args) => unknown ? Args : [];
 
+/** Makes the optional parameters required. `Required` would keep their `undefined` with `exactOptionalPropertyTypes`. */
+type Present<Given extends unknown[]> = {
+  [Index in keyof Given]-?: Given extends Record<Index, unknown> ? Given[Index] : Exclude<Given[Index], undefined>;
+};
+
 /**
  * Whether the parameters of `Method` match `Needed`. The method may have additional parameters. It may also have
  * optional ones, whose values are checked at call time.
  */
 type Fits<Needed extends unknown[], Method> = Method extends (...args: infer Given) => unknown
-  ? Required<Given> extends [...Needed, ...unknown[]]
+  ? Present<Given> extends [...Needed, ...unknown[]]
     ? true
     : false
   : false;
