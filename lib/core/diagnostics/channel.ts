@@ -165,7 +165,7 @@ export interface LockEvents {
   readonly dropped: DroppedEvent;
 }
 
-type Channels = { readonly [Name in keyof LockEvents]: Channel<unknown, LockEvents[Name]> };
+type Channels = { readonly [Name in keyof LockEvents]: Channel<LockEvents[Name]> };
 
 /**
  * The `node:diagnostics_channel` channels of this package, named `nestjs-locked:<event>`. A channel costs nothing while
@@ -185,6 +185,6 @@ export const lockChannels: Channels = {
   dropped: createChannel('dropped'),
 };
 
-function createChannel<Name extends keyof LockEvents>(name: Name): Channel<unknown, LockEvents[Name]> {
-  return channel(`nestjs-locked:${name}`) as Channel<unknown, LockEvents[Name]>;
+function createChannel<Name extends keyof LockEvents>(name: Name): Channel<LockEvents[Name]> {
+  return channel(`nestjs-locked:${name}`);
 }

@@ -1,6 +1,5 @@
 // Recognises the errors of Redis and its drivers by their text.
 
-import { isNativeError } from 'node:util/types';
 import { LockBackendError } from '../../../core/contract/errors.js';
 
 /**
@@ -82,7 +81,7 @@ export function isSlotMigration(error: unknown): boolean {
 const SENTINEL_TIMEOUT = /(failed to connect to sentinel|All sentinels are unreachable).* Command timed out$/;
 
 export function isSentinelTimeout(cause: unknown): boolean {
-  return isNativeError(cause) && SENTINEL_TIMEOUT.test(cause.message);
+  return Error.isError(cause) && SENTINEL_TIMEOUT.test(cause.message);
 }
 
 /** The prefix that ioredis adds to the last error when it gives up on a cluster or on all Sentinels. */
@@ -90,6 +89,6 @@ const DRIVER_PREFIX = /^(Too many Cluster redirections|All sentinels are unreach
 
 /** Returns the error message without the driver's prefix, so that it starts with the server's error code, if any. */
 export function getErrorText(cause: unknown): string {
-  const text = isNativeError(cause) ? cause.message : String(cause);
+  const text = Error.isError(cause) ? cause.message : String(cause);
   return text.replace(DRIVER_PREFIX, '');
 }

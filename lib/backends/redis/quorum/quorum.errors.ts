@@ -1,8 +1,5 @@
-import { types } from 'node:util';
 import { getPauseMs, markAsPause } from '../../../core/backend/grant-pause.js';
 import { isLockError, LockBackendError } from '../../../core/contract/errors.js';
-
-const { isNativeError } = types;
 
 /** How soon a server that has failed, and is not just pausing after a restart, may be back to complete a majority. */
 const RECOVERY_MS = 400;
@@ -16,8 +13,8 @@ export class NodeFailure extends Error {
     readonly node: string,
     cause: unknown,
   ) {
-    const { message = String(cause), cause: innerCause } = isNativeError(cause) ? cause : {};
-    super(`${node}: ${message}${isNativeError(innerCause) ? ` (${innerCause.message})` : ''}`, { cause });
+    const { message = String(cause), cause: innerCause } = Error.isError(cause) ? cause : {};
+    super(`${node}: ${message}${Error.isError(innerCause) ? ` (${innerCause.message})` : ''}`, { cause });
     this.isTransient = cause instanceof LockBackendError ? cause.transient : !isLockError(cause);
   }
 }
