@@ -43,3 +43,23 @@ it.each([true, false])(
     expect(counts).toEqual(counts.map(() => 1));
   },
 );
+
+// After a reconnect, the backend submits such operations itself. A new connection would keep the process alive for ever.
+it('an operation that is submitted while close() runs opens no connection', async () => {
+  const proxy = await TcpProxy.start(server.url);
+  const backend = redis({ url: proxy.url });
+
+  try {
+    await backend.ping();
+    const inFlight = backend.inspect?.('first');
+    await new Promise((resolve) => process.nextTick(resolve));
+
+    const closing = backend.close?.();
+    expect(await Promise.all([inFlight, backend.inspect?.('second')])).toEqual([[], []]);
+    await closing;
+    expect(proxy.acceptedCount).toBe(1);
+  } finally {
+    await backend.close?.();
+    await proxy.close();
+  }
+});
