@@ -4,10 +4,14 @@
  * commands of the application's client instead. A connection of the backend uses the latest login when it next connects.
  *
  * A login as another user is not a renewal, and is ignored. That user may lack the privileges for locks.
+ *
+ * If the server refuses the renewed login, the next connection tries the login of the client's options, with which the
+ * client itself reconnects. If the server refuses that too, the two alternate.
  */
 
 import type { Cluster, Redis, RedisOptions } from 'ioredis';
 import { addInterceptor } from '../../../core/util/intercept.js';
+import { isWrongPassword } from './error.kinds.js';
 import type { NodeRedis } from './node-redis.duplicate.js';
 
 export type Login = Pick<RedisOptions, 'username' | 'password'>;
@@ -27,15 +31,16 @@ const DEFAULT_USER = 'default';
 
 /** Tracks the login of one client of the application. The client's options are never changed. */
 export class ClientLogin {
-  #latest: { readonly sent: Login; readonly configured: Login } | undefined;
+  #latest: { readonly sent: Login; readonly configured: Login; isRefused?: boolean } | undefined;
 
   /** @param getConfigured returns the options that contain the client's login */
   constructor(private readonly getConfigured: () => Login | undefined) {}
 
-  /** The last login that the server has accepted, unless the options have been given another one since. */
+  /** The last login that the server has accepted, unless it has since refused it, or the options have got another one. */
   get renewed(): Login | undefined {
     const latest = this.#latest;
-    return latest && isSameLogin(latest.configured, this.getConfigured()) ? latest.sent : undefined;
+    if (!latest || latest.isRefused) return undefined;
+    return isSameLogin(latest.configured, this.getConfigured()) ? latest.sent : undefined;
   }
 
   get current(): Login | undefined {
@@ -51,6 +56,11 @@ export class ClientLogin {
     const onAccepted = (): void => void (this.#latest = { sent, configured: { username, password } });
     // The application gets the error of a refused login.
     Promise.resolve(reply).then(onAccepted, () => undefined);
+  }
+
+  /** Receives each error of a connection of the backend, and the password with which it has tried to log in. */
+  onConnectionError(error: unknown, password: unknown): void {
+    if (this.#latest && isWrongPassword(error)) this.#latest.isRefused = password === this.#latest.sent.password;
   }
 }
 
@@ -108,8 +118,13 @@ function watchConnection(client: Redis, login: ClientLogin): void {
 }
 
 /** After a reconnect, ioredis repeats the login of its options, which may be about to expire. */
-function isHandshake({ status, condition }: Redis, { password }: Login): boolean {
-  return status === 'connect' && [condition?.auth].flat().at(-1) === password;
+function isHandshake(client: Redis, { password }: Login): boolean {
+  return client.status === 'connect' && getHandshakePassword(client) === password;
+}
+
+/** Returns the password of the client's latest attempt to connect. */
+export function getHandshakePassword({ condition }: Redis): unknown {
+  return [condition?.auth].flat().at(-1);
 }
 
 /** Recognises `AUTH [username] password` and `HELLO version AUTH username password`. */

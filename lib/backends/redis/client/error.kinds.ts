@@ -59,6 +59,11 @@ export function isCrossSlot(cause: unknown): boolean {
   return CROSS_SLOT.test(getErrorText(cause));
 }
 
+/** Whether the server has refused a login. */
+export function isWrongPassword(cause: unknown): boolean {
+  return getErrorText(cause).startsWith('WRONGPASS');
+}
+
 /** Whether the user's ACL forbids a command. */
 export function isCommandDenied(cause: unknown): boolean {
   return COMMAND_DENIED.test(getErrorText(cause));

@@ -58,6 +58,12 @@ async function expectLocking(locker: Locker): Promise<void> {
   expect(await locker.using('order', () => 'done')).toBe('done');
 }
 
+/** A call fails if it waits for the connection whose login is refused. */
+async function expectRecovery(locker: Locker): Promise<void> {
+  await pollUntil('the backend has logged in', () => locker.ping().then(() => true));
+  await expectLocking(locker);
+}
+
 describe.each(REDIS_DRIVERS)('a client of %s', (driver) => {
   const isIoredis = IOREDIS_DRIVERS.includes(driver);
   const asNodeRedis = (client: Redis) => client as unknown as ReturnType<typeof createClient>;
@@ -116,6 +122,19 @@ describe.each(REDIS_DRIVERS)('a client of %s', (driver) => {
     await expect(auth(client, 'wrong')).rejects.toThrow('WRONGPASS');
     await expire('third');
     await expectLocking(locker);
+  });
+
+  it('has the password of its options used while the server refuses the renewed one', async () => {
+    const client = await connect(driver);
+    const locker = await startLocker({ client });
+    await auth(client, 'second');
+
+    await expire('second');
+    await expectRecovery(locker);
+
+    await issueTokens(server);
+    await expire('first');
+    await expectRecovery(locker);
   });
 
   it('does not have a switch to a restricted user followed', async () => {
