@@ -95,7 +95,7 @@ describe('onUnavailable at startup', () => {
   };
 
   it.each<[string, Type, string]>([
-    ['@EventPattern', createHandler(EventPattern('paid') as MethodDecorator), 'the event would be lost'],
+    ['@EventPattern', createHandler(EventPattern('paid')), 'the event would be lost'],
     ['@OnEvent', createHandler(OnEvent('paid')), 'the event would be lost'],
     ['@EventsHandler', createHandler(() => undefined, EventsHandler()), 'the event would be lost'],
     ['@UseLock', createUseLockHandler(), 'the event would be lost'],

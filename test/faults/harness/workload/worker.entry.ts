@@ -90,6 +90,6 @@ async function close(): Promise<void> {
     // process.
     await Promise.all(callers);
     recorder.add({ op: 'process', phase: 'closed' });
-    process.disconnect();
+    process.disconnect?.();
   }
 }

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
 import { jest } from '@jest/globals';
-import { Collection, Db, type MongoClient, type MongoClientOptions } from 'mongodb';
+import { Collection, Db, type MongoClientOptions } from 'mongodb';
 import { Mongoose } from 'mongoose';
 import { compareAndSwapBackend } from '../../../../lib/backends/compare-and-swap/index.js';
 import { parseLockRecord } from '../../../../lib/backends/compare-and-swap/lock.record.js';
@@ -410,7 +410,7 @@ function describeBatches(fixture: ReturnType<typeof useBatchServer>, writeConcer
     it('sends durable batches on a Mongoose connection', async () => {
       const connection = fixture.closeLater(new Mongoose().createConnection(fixture.url(), { monitorCommands: true }));
       await connection.asPromise();
-      await expectBatches(await fixture.watch(connection.getClient() as unknown as MongoClient, { connection }));
+      await expectBatches(await fixture.watch(connection.getClient(), { connection }));
     });
   });
 }

@@ -6,7 +6,6 @@ import { EventPattern, MessagePattern } from '@nestjs/microservices';
 import { Interval } from '@nestjs/schedule';
 import { SubscribeMessage } from '@nestjs/websockets';
 import { type KeySource, Locked, type LockModuleOptions, memory, UseLock } from 'nestjs-locked';
-import type { AnyTransactionClient } from 'nestjs-locked/fencing';
 import { bindLocks, FakeLocks } from 'nestjs-locked/testing';
 import { boot } from '../../../support/nest/application.js';
 
@@ -55,7 +54,7 @@ describe('startup', () => {
   const transactions = { client: {}, transaction: refuse, query: refuse };
   const start = async (metadata: ModuleMetadata, options: LockModuleOptions = {}) => {
     const backend = memory({ singleProcess: true });
-    const app = await boot(metadata, { backend, transactions: transactions as AnyTransactionClient, ...options });
+    const app = await boot(metadata, { backend, transactions, ...options });
     await app.close();
   };
 
@@ -81,7 +80,7 @@ describe('startup', () => {
       Interval: Interval(1_000),
     }),
   )('refuses a handler with @%s', async (_, handler) => {
-    const Shop = define(BATCH, 'item', handler as MethodDecorator);
+    const Shop = define(BATCH, 'item', handler);
     Controller()(Shop);
     await expect(start({ controllers: [Shop] })).rejects.toThrow('Move the method to a service');
   });

@@ -280,7 +280,7 @@ describe('a session that ends during the callback', () => {
     locker = fixture.createLocker(),
   ): Promise<unknown> {
     const lease = await locker.acquire('sku:lamp');
-    const client = (await fixture.connectMongoose().asPromise()).getClient() as unknown as MongoClient;
+    const client = (await fixture.connectMongoose().asPromise()).getClient();
     const db = client.db(fixture.db.databaseName);
     return await fencedTransaction(db, lease, async (session) => {
       await db.collection<Stock>('stock').updateOne({ _id: 'lamp' }, { $inc: { remaining: -1 } }, { session });
