@@ -39,8 +39,10 @@ export async function prepareJavaProgram({ name, jar }: JavaLibrary): Promise<Ja
   }
   // Curator's dependencies include a second logging library, which would print its debug messages to stdout.
   const logging = ['-Dslf4j.provider=org.slf4j.nop.NOPServiceProvider', '-Dslf4j.internal.verbosity=ERROR'];
+  // Without this option, Java warns when Netty loads its library for epoll.
+  const nativeAccess = '--enable-native-access=ALL-UNNAMED';
   return {
-    args: [...logging, '-cp', classPath, `${name}Workers`],
+    args: [...logging, nativeAccess, '-cp', classPath, `${name}Workers`],
     versions: { [name]: readdirSync(folder).find((file) => jar.test(file)), Java: javaVersion },
   };
 }
