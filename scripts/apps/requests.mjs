@@ -46,7 +46,7 @@ export async function withProcess(main, cwd, work) {
 export async function waitUntilListening(port, child) {
   for (
     const deadline = Date.now() + STARTUP_TIMEOUT_MS;
-    child.exitCode === null && Date.now() < deadline;
+    child.nodeChildProcess.exitCode === null && Date.now() < deadline;
     await sleep(100)
   ) {
     if (await fetch(`http://127.0.0.1:${port}`).catch(ignoreConnectionRefused)) return;
