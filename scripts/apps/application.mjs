@@ -77,8 +77,13 @@ export class Application {
     const names = packages.map((specifier) => specifier.replace(/(?<=.)@.*/, ''));
     const specifiers = [source, ...drivers.filter((name) => !names.includes(name)), ...packages];
     if (fromGit) appendFileSync(join(this.#folder, '.npmrc'), 'allow-git=root\n');
-    if (manager === 'pnpm') await this.#npm('exec', '--yes', '--package=pnpm@10', '--', 'pnpm', 'add', ...specifiers);
-    else await this.#npm('install', ...specifiers, ...QUIET);
+    if (manager === 'pnpm') {
+      // pnpm fails on an install script that the project has neither allowed nor denied. This one comes with Jest.
+      appendFileSync(join(this.#folder, 'pnpm-workspace.yaml'), "allowBuilds:\n  '@parcel/watcher': false\n");
+      await this.#npm('exec', '--yes', '--package=pnpm@12', '--', 'pnpm', 'add', ...specifiers);
+    } else {
+      await this.#npm('install', ...specifiers, ...QUIET);
+    }
   }
 
   async build() {

@@ -46,7 +46,7 @@ export const APPLICATIONS = {
     cli: 11,
     nx: true,
     schedule: true,
-    packages: ['@nestjs/schedule@6', 'tslib', 'webpack@5', 'webpack-cli@5', 'webpack-node-externals@3'],
+    packages: ['@nestjs/schedule@6', 'tslib', 'webpack@5', 'webpack-cli@8', 'webpack-node-externals@3'],
   },
   'git-url': { cli: 11, fromGit: true },
   shop: { cli: 12, shop: true },
