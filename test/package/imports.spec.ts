@@ -10,7 +10,7 @@ interface Violation {
   readonly cycle?: readonly { readonly name: string }[];
 }
 
-const CRUISE = resolve('tools/checks/node_modules/dependency-cruiser/bin/dependency-cruise.mjs');
+const CRUISE = resolve('tools/checks/node_modules/.bin/depcruise');
 
 function cruise(folder: string): Promise<Violation[]> {
   const args = [CRUISE, 'lib', 'sample-app', '--output-type', 'json'];
