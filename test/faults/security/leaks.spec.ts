@@ -27,6 +27,7 @@ const ATTEMPTS = 8;
 const STEADY_HEAP_FLAGS = [
   '--expose-gc',
   '--no-opt',
+  '--no-maglev',
   '--no-sparkplug',
   '--no-flush-bytecode',
   '--no-lazy',
