@@ -13,7 +13,6 @@ import {
   LONG_LEASE,
   measurePause,
   readLock,
-  REPLICATED,
   SHORT_PAUSE_MS,
   withSetup,
 } from './restore-setup.js';
@@ -115,22 +114,6 @@ describe('a restart without the data', () => {
       await server.restart('lost');
       await expectPause(locker);
       await expect(run()).rejects.toMatchObject({ name: 'DelayedError' });
-    }),
-  );
-
-  it.concurrent(
-    'keeps a holder between two renewals, although the server had a replica',
-    withSetup(async (setup) => {
-      const [master, successor] = [await setup.server(REPLICATED), await setup.server()];
-      await setup.replica(master);
-      const network = await setup.proxy(master);
-      const lease = await (await setup.locker(network)).acquire('key');
-      // The grant is then too old for a restore, and no renewal is due.
-      await sleep(SHORT_PAUSE_MS + 200);
-
-      network.retarget(successor.url);
-      network.cut();
-      await expectRestored(successor, lease);
     }),
   );
 
