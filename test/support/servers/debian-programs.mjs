@@ -21,7 +21,7 @@ export const PROGRAMS = {
   faketime: { program: 'faketime', packages: ['faketime'], files: [LIBFAKETIME] },
   gcc: { program: 'gcc', packages: ['gcc', 'libc6-dev'], files: ['/usr/include/dlfcn.h'] },
   java: { program: 'java', packages: ['default-jre-headless'] },
-  /** For Cassandra 5.0, which installs a security manager. Java 25 no longer allows that. */
+  /** For Cassandra 5.0, which installs a security manager. Java 25 does not allow that. */
   'java-17': {
     program: `/usr/lib/jvm/java-17-openjdk-${DEBIAN_ARCHITECTURE}/bin/java`,
     packages: ['openjdk-17-jre-headless'],
