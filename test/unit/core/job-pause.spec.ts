@@ -4,6 +4,7 @@ import {
   type JobWork,
   lockChannels,
   type Locker,
+  LockUsageError,
   type TickEvent,
 } from '../../../lib/core/index.js';
 import { getJobFactsKey } from '../../../lib/core/contract/derived-key.js';
@@ -154,6 +155,22 @@ describe('a paused job', () => {
     await loseFacts();
     await tick(1, [locker]);
     expect(started).toEqual([3, 4]);
+  });
+
+  it('is watched again from its next tick after a poll has failed with a permanent error', async () => {
+    const locker = await startProcess();
+    const backend = locker.backend as FaultyBackend;
+    await operator.pauseJob('settle', REASON);
+    await tick(1, [locker]);
+    backend.always.readMark = fails(new LockUsageError('The user may not read the table.'));
+    await fixture.clock.advance(POLL_MS);
+    expect(warnings).toContainEqual(expect.stringContaining('The job "settle" failed'));
+
+    delete backend.always.readMark;
+    await tick(1, [locker]);
+    await operator.resumeJob('settle');
+    await fixture.clock.advance(POLL_MS);
+    expect(started).toEqual([2]);
   });
 
   it('leaves no timer when its process closes', async () => {

@@ -1,7 +1,7 @@
 import { jest } from '@jest/globals';
 import { Cron, SchedulerRegistry } from '@nestjs/schedule';
 import { CronJob, CronTime } from 'cron';
-import { Locked, LockService, type ScheduleJobOptions } from 'nestjs-locked';
+import { Locked, LockKeyError, LockService, type ScheduleJobOptions } from 'nestjs-locked';
 import { IS_NESTJS_10 } from '../../../support/nestjs-version.js';
 import { formatTime, HOUR, MINUTE, SECOND, sleep, useFleet } from './fleet.js';
 
@@ -98,6 +98,17 @@ describe('LockService.scheduleJob()', () => {
     expect(fleet.runs).toEqual(['05T02:01:00']);
   });
 
+  it.each(['report:undefined', 'report:<id>', 'report:NaN'])(
+    'leaves no timer if it refuses the key %s',
+    async (key) => {
+      const locks = await startLocks();
+      expect(() => locks.scheduleJob(key, { every: '1m' }, fleet.recordRun)).toThrow(LockKeyError);
+      await fleet.stop();
+      await fleet.advance(MINUTE);
+      expect([fleet.errors.splice(0), jest.getTimerCount()]).toEqual([[], 0]);
+    },
+  );
+
   it('rejects the key of a @Locked job', async () => {
     const locks = (await fleet.start([fleet.defineJob(Cron('0 3 * * *'))])).get(LockService);
     expect(() => locks.scheduleJob('report', { every: '1m' }, fleet.recordRun)).toThrow(/Report\.write already uses/);
@@ -153,6 +164,16 @@ describe('LockService.lockCronJob()', () => {
     const locks = await startLocks();
     const cronJob = new CronJob('0 3 * * *', fleet.recordRun, null, false, 'Asia/Tokyo');
     expect(() => locks.lockCronJob('report', cronJob, { timeZone: 'UTC' })).toThrow(/time zone of the CronJob/);
+  });
+
+  it('accepts a CronJob whose first key it has refused', async () => {
+    const locks = await startLocks();
+    const cronJob = new CronJob('* * * * *', fleet.recordRun);
+    expect(() => locks.lockCronJob('report:undefined', cronJob)).toThrow(LockKeyError);
+    locks.lockCronJob('report', cronJob);
+    cronJob.start();
+    await fleet.advance(MINUTE);
+    expect(fleet.runs).toEqual(['05T02:01:00']);
   });
 
   it('rejects another object, and a CronJob that is already locked', async () => {

@@ -63,9 +63,17 @@ export class PauseWatch {
   }
 
   async #runAfterPause(): Promise<void> {
-    const now = await this.#waitForEnd();
-    const deferred = this.#deferred;
-    this.#deferred = undefined;
+    let now: number | undefined;
+    let deferred: DeferredTick | undefined;
+
+    try {
+      now = await this.#waitForEnd();
+      deferred = this.#deferred;
+    } finally {
+      // After an error that a retry cannot fix, the next tick of the pause starts to poll again.
+      this.#deferred = undefined;
+    }
+
     if (now === undefined || !deferred) return;
 
     // The timer of an interval may not have fired for the latest tick yet.
