@@ -2,7 +2,9 @@ import { unwrapDriverError } from './diagnosis.js';
 import { SERIALIZABLE_ON_STANDBY_ERROR } from './postgres.diagnosis.js';
 
 const READ_ONLY_CODES: ReadonlySet<unknown> = new Set([
+  // PostgreSQL
   '25006',
+  // MySQL and MariaDB
   'ER_OPTION_PREVENTS_STATEMENT',
   'ER_READ_ONLY_MODE',
   'ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION',

@@ -22,9 +22,19 @@ const THRESHOLDS = {
 /** Runs an operation with a timeout, and converts its errors. */
 type Run = <T>(operation: (collection: LockCollection, timeoutMs: number) => Promise<T>) => Promise<T>;
 
+function isDocument(result: UpdateResult | undefined): result is LockDocument {
+  return typeof result === 'object';
+}
+
 /**
  * Sends each read and each swap (compare-and-swap) of the adapter, alone or in a batch. `BatchPolicy` decides whether a
  * record may be in a batch, a `CommandBatcher` collects the requests, and a `BatchWindow` limits the batches in flight.
+ *
+ * A request that is sent alone gets the stored document, from which the outcome of a swap follows. A batch can instead give
+ * only `'applied'` for a swap, or `'unknown'` for any request. An unknown read is repeated here. An unknown swap is
+ * returned to the compare-and-swap backend, which reads the record to learn whether the swap was applied.
+ *
+ * The `note…()` calls tell the policy what has happened. Its header lists how that affects later requests.
  */
 export class UpdateSender {
   readonly #writer = new DurableWriter();
@@ -51,13 +61,13 @@ export class UpdateSender {
 
   async read(id: string): Promise<LockDocument> {
     const result = this.#mayBatch(id) ? await this.#reads.send({ id }) : undefined;
-    return typeof result === 'object' ? result : this.#sendOne({ id });
+    return isDocument(result) ? result : this.#sendOne({ id });
   }
 
   async swap(request: HintedSwapRequest): Promise<SwapResult> {
     const { id, version } = request;
     const result = await (this.#mayBatch(id) ? this.#selectBatcher(request).send(request) : this.#sendOne(request));
-    if (typeof result === 'string') return { outcome: result };
+    if (!isDocument(result)) return { outcome: result };
 
     const current = toRecord(result);
 
@@ -81,6 +91,7 @@ export class UpdateSender {
 
   #selectBatcher({ isRenewal, isGuess }: HintedSwapRequest): CommandBatcher<Update, UpdateResult> {
     if (isRenewal) return this.#renewals;
+    // A guess is a swap of a record that this process does not hold, so another process may have changed it.
     return isGuess && this.#policy.expectsConflicts ? this.#likelyConflicts : this.#swaps;
   }
 
@@ -115,7 +126,7 @@ export class UpdateSender {
         // An outage says nothing about the records, and the renewals need batches to catch up after it.
         if (error.transient && !isTimeLimitExceeded(cause)) throw error;
         if (!error.transient) this.#policy.noteRefusal();
-        // Some statements may have run. Single requests find that out, and report an error that persists.
+        // Some statements may have run. The reads that follow an unknown result find that out, and report an error that persists.
         return batch.map((): UpdateResult => 'unknown');
       } finally {
         this.#policy.noteRenewalsEnded(renewalIds);

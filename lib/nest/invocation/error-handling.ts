@@ -1,10 +1,19 @@
+/*
+ * The interceptor tags a lock error, and a filter then sends the tagged error to a client that does not use HTTP.
+ *
+ * `moveEnhancerFirst()` has opposite effects on the two. The first interceptor is the outermost one, so ours also sees the
+ * errors of the others. The first filter is tried last, so the application's filters take precedence over ours.
+ */
+
 import { UseFilters, UseInterceptors } from '@nestjs/common';
 import { LockErrorInterceptor } from '../errors/lock-error.interceptor.js';
 import { LocalNonHttpErrorFilter, NonHttpErrorFilter } from '../errors/non-http-error.filter.js';
 import { applyDecorator, moveEnhancerFirst } from '../metadata/enhancers.js';
 
-const interceptor = new LockErrorInterceptor(false);
+const interceptor = new LockErrorInterceptor(/* isGlobal */ false);
+/** Catches every tagged error. */
 const filter = new NonHttpErrorFilter();
+/** Catches only the tagged errors that no global filter will see, and leaves the others to the global filters. */
 const localFilter = new LocalNonHttpErrorFilter();
 
 /**

@@ -8,8 +8,10 @@ const MAX_KEYS = 1_000;
  * then not shared, so waiting for the lock is useless, and the process loads these keys without it. `CacheLoad` detects
  * them.
  *
- * On ZooKeeper and a Redis quorum, a key is detected only if its load takes less than 45 % of the lease. On ZooKeeper,
- * a process that waits less than that for a dead holder can also add the key by mistake.
+ * A dead holder leaves no value either, so a key is only added if `HolderWatch` considers the holder alive. ZooKeeper and a
+ * Redis quorum do not tell a waiter how much of the holder's lease is left, so a holder there counts as alive for the first
+ * 45 % of a lease. A key with a slower load is therefore not detected. On ZooKeeper, the key of a dead holder can also
+ * become free within that time, and is then added by mistake.
  */
 export class UnsharedKeys {
   readonly #keys = new Set<string>();

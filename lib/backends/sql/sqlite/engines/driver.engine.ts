@@ -17,7 +17,8 @@ export function createDriverEngine(
 ): SqliteEngine {
   return (file) => {
     const connection = new driver(file, { nativeBinding });
-    // The encryption key must be set before any other statement.
+    // The encryption key must be set before any other statement. It is quoted as TypeORM quotes it, so that both open a
+    // shared file with the same key.
     if (key !== undefined) connection.exec(`PRAGMA key = ${JSON.stringify(key)}`);
     return {
       prepare: (sql) => {

@@ -49,7 +49,10 @@ export interface ErrorKind {
 export interface JobFacts {
   /** The latest pause. */
   readonly pause?: Pause | undefined;
-  /** The latest `resumeJob()` that found no pause to end. It applies to a pause that the backend had lost at that time. */
+  /**
+   * The latest `resumeJob()` that found no pause to end. If the backend had lost the pause at that time, a process that
+   * remembers it stores it again later, and this field shows that it has ended (see `lost-pause.ts`).
+   */
   readonly idleResume?: { readonly at: number; readonly skip: boolean } | undefined;
   /** When the job was last resumed with `skip`. No run starts for a tick up to this time. */
   readonly skippedUntil?: number | undefined;
@@ -61,7 +64,7 @@ export interface JobFacts {
   readonly missedUntil?: number | undefined;
   /** The random ID of that report. If several processes try to report the tick, it tells them whose write has won. */
   readonly missedId?: string | undefined;
-  /** The period of a job whose timer can fire up to one period after a tick. */
+  /** The period of a job such as an `@Interval`, whose timer is not aligned with its ticks and can fire up to one period later. */
   readonly intervalMs?: number | undefined;
   /** When a running process found that the backend had lost the job's record. Earlier runs are unknown. */
   readonly historyLostAt?: number | undefined;
