@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Catch, Controller, Module, UseFilters, UseGuards, UseInterceptors } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { Ctx, EventPattern, MessagePattern, Payload, RpcException, Transport } from '@nestjs/microservices';
-import { Locked, LockError, LockModule, UseLock } from 'nestjs-locked';
+import { formatKey, Locked, LockError, LockModule, UseLock } from 'nestjs-locked';
 import { catchError, defer, of, retry, tap, throwError, timeout } from 'rxjs';
 
 const REPORTS_FD = 3;
@@ -166,7 +166,7 @@ const decorators = [
   UseGuards({ canActivate: (host) => (report('received', { id: host.switchToRpc().getData().id }), true) }),
   ownLogic.method,
   config.decorator === '@UseLock'
-    ? UseLock((host) => `order:${host.switchToRpc().getData().order.toString()}`, options)
+    ? UseLock((host) => formatKey`order:${host.switchToRpc().getData().order.toString()}`, options)
     : Locked('order:<0.order>', options),
 ].filter(Boolean);
 Payload()(Orders.prototype, 'handle', 0);
