@@ -81,16 +81,15 @@ it(
 
     // The first request takes the open connection. Two others occupy both of the driver's slots for handshakes.
     const cut = proxy.blackhole('both');
-    const acceptedBefore = proxy.acceptedCount;
     const calls = Promise.allSettled(['a', 'b', 'c'].map((key) => locker.inspect(key)));
-    await pollUntil('two handshakes hang', () => Promise.resolve(proxy.acceptedCount >= acceptedBefore + 2));
-    proxy.freeze();
-    cut.remove();
+    await pollUntil('two handshakes hang', () => Promise.resolve(events.includes('opening 3')));
 
     // Timers fire in order, so a stall cannot put this one before the connect timeouts, which have started earlier.
     await sleep(1.5 * OPERATION_TIMEOUT_MS);
     expect(events).toEqual(expect.arrayContaining(['closed 2', 'closed 3']));
 
+    proxy.freeze();
+    cut.remove();
     await calls;
     await expect(locker.using('order', { wait: '20s' }, () => 'done')).resolves.toBe('done');
   },
