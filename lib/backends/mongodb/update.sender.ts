@@ -91,7 +91,7 @@ export class UpdateSender {
 
   #selectBatcher({ isRenewal, isGuess }: HintedSwapRequest): CommandBatcher<Update, UpdateResult> {
     if (isRenewal) return this.#renewals;
-    // A guess is a swap of a record that this process does not hold, so another process may have changed it.
+    // A guess is a swap that neither renews nor ends a hold, so another process may well have changed its record.
     return isGuess && this.#policy.expectsConflicts ? this.#likelyConflicts : this.#swaps;
   }
 

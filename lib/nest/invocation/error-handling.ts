@@ -2,7 +2,7 @@
  * The interceptor tags a lock error, and a filter then sends the tagged error to a client that does not use HTTP.
  *
  * `moveEnhancerFirst()` has opposite effects on the two. The first interceptor is the outermost one, so ours also sees the
- * errors of the others. The first filter is tried last, so the application's filters take precedence over ours.
+ * errors of the others. The first filter is tried last, so a class's own filters take precedence over our fallback filter.
  */
 
 import { UseFilters, UseInterceptors } from '@nestjs/common';

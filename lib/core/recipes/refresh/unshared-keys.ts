@@ -8,8 +8,8 @@ const MAX_KEYS = 1_000;
  * then not shared, so waiting for the lock is useless, and the process loads these keys without it. `CacheLoad` detects
  * them.
  *
- * A dead holder leaves no value either, so a key is only added if `HolderWatch` considers the holder alive. ZooKeeper and a
- * Redis quorum do not tell a waiter how much of the holder's lease is left, so a holder there counts as alive for the first
+ * A dead holder leaves no value either, so a key is only added if `HolderWatch` considers the holder alive. On ZooKeeper and
+ * a Redis quorum, a waiter cannot see that the holder renews its lease, so the holder counts as alive only for the first
  * 45 % of a lease. A key with a slower load is therefore not detected. On ZooKeeper, the key of a dead holder can also
  * become free within that time, and is then added by mistake.
  */
