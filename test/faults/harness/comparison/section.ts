@@ -26,6 +26,9 @@ After a restart without data (amnesia), the holders of nestjs-locked [restore th
 const LIVENESS = `**Injections in which the holder was notified of a loss / the longest time in which nobody worked** (median, in ms). A holder
 should be notified if it has lost its key and is still alive, and should otherwise be left to finish.`;
 
+const LIVENESS_NOTE = `Unless a cell says otherwise, every process got the lock again after every injection. After a restart without data (amnesia),
+nestjs-locked [requests no new lock for 10 s](../backends/redis.md#when-a-lock-is-lost), so that holders can restore theirs first.`;
+
 const CONDITIONS = `### Conditions
 
 Every library has the same seed, a lease of ${count(LEASE_MS)} ms that is extended every ${RENEWAL_MS} ms, and an ioredis client with
@@ -63,7 +66,7 @@ export function renderComparison(comparison: Comparison | undefined): string {
     `A control without a lock and without a fault scores ${control && 'injections' in control ? formatSafety(control.injections) : 'nothing'}, which shows that both checks can fail.\n${LIMIT}`,
     LIVENESS,
     table(COMPARISON_FAULTS, [['Fault', ({ name }) => name], ...columns(formatLiveness)]),
-    'Unless a cell says otherwise, every process got the lock again after every injection.',
+    LIVENESS_NOTE,
     CONDITIONS,
     table(LIBRARIES, [
       ['Library', ({ name }) => name],
