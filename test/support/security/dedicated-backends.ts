@@ -61,8 +61,9 @@ export const DEDICATED_BACKENDS = {
       // Each live session has a znode of its own, which is not a leftover.
       countLeftovers: async () => {
         const nodes = (await admin.tree('/locks')).filter((path) => path.split('/').length > 3);
-        // ZooKeeper never deletes a mark, so the heartbeat slots stay and are reused.
-        return nodes.filter((path) => !/^\/locks\/(%sessions\/|%marks\/nestjs-locked#heartbeat)/.test(path)).length;
+        // ZooKeeper never deletes a mark, so the slots and pages of the heartbeats stay and are reused.
+        return nodes.filter((path) => !/^\/locks\/(%sessions\/|%marks\/nestjs-locked#(heartbeat|page\.))/.test(path))
+          .length;
       },
       // Subtract the admin client's connection and the one that sends `cons`.
       countConnections: async () => (await sendFourLetterCommand(server.port, 'cons')).trim().split('\n').length - 2,
