@@ -12,7 +12,7 @@ export const jobs: Command = {
   operands: '[key-prefix]',
   summary: 'List the scheduled jobs',
   description: [
-    'Lists the scheduled jobs with their last, current and next runs, their last success and their last error. Times are in UTC. A job that no running process schedules stays in the list until `forget-job` removes it.',
+    'Lists the scheduled jobs with their states, their last, current and next runs, their last success and their last error. Times are in UTC. A job that no running process schedules stays in the list until `forget-job` removes it.',
   ],
   flags: {
     'max-overdue': {

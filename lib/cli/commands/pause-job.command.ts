@@ -16,7 +16,7 @@ export const pauseJob: Command = {
   operands: '<key>',
   summary: 'Pause a scheduled job on all instances',
   description: [
-    'Pauses a job on all instances, also across deployments, until `resume-job`. A current run finishes. Pausing the job again replaces the reason.',
+    'Pauses a job on all instances, also across deployments, until `resume-job`. A current run finishes. Pausing the job again replaces the reason, and prints the earlier one.',
   ],
   flags: { reason: { value: '<text>', help: 'The reason that `jobs` and the logs show. Required' }, ...JSON_FLAG },
   examples: ['nightly-report --reason "The bank is down" --namespace shop'],
@@ -33,12 +33,18 @@ export const pauseJob: Command = {
     }
 
     const target = new Target(args);
-    const wasPaused = !(await changeJob(target, key, (locker) => locker.pauseJob(key, { reason })));
+    const earlier = await changeJob(target, key, (locker) => locker.storePause(key, { reason }, 'replace'));
 
     const job = describeJob(target, key);
-    if (args.isSet('json')) stdout.json({ key: target.getFullKey(key), isPaused: true, wasPaused });
-    else if (wasPaused) stdout.paragraph(`The job ${job} was already paused. It now has the new reason.`);
-    else stdout.paragraph(`Paused ${job}. A current run finishes, and \`resume-job\` ends the pause.`);
+
+    if (args.isSet('json')) {
+      stdout.json({ key: target.getFullKey(key), isPaused: true, wasPaused: earlier !== undefined });
+    } else if (earlier) {
+      stdout.paragraph(`The job ${job} was already paused. Your reason has replaced ${quote(earlier.reason)}.`);
+    } else {
+      stdout.paragraph(`Paused ${job}. A current run finishes, and \`resume-job\` ends the pause.`);
+    }
+
     return EXIT.ok;
   },
 };
@@ -69,7 +75,7 @@ export const resumeJob: Command = {
 };
 
 /** @throws CliError if there is no such job */
-function changeJob(target: Target, key: string, change: (locker: Locker) => Promise<boolean>): Promise<boolean> {
+function changeJob<T>(target: Target, key: string, change: (locker: Locker) => Promise<T>): Promise<T> {
   return target.withLocker('inspect', async (locker) => {
     try {
       return await change(locker);

@@ -1,6 +1,7 @@
 /* How scheduled jobs are shown to people. */
 
 import { formatDuration } from '../../core/operations/describe-lock.js';
+import type { JobState } from '../../core/operations/job-state.js';
 import type { JobInfo } from '../../core/operations/lock-info.js';
 import { formatKey } from './lock-views.js';
 import { type Output, styled, type Text } from './output.js';
@@ -12,16 +13,17 @@ const OUTCOMES = { done: styled('green', 'done'), failed: styled('red', 'failed'
 const COLUMNS: Readonly<Record<string, (job: JobInfo) => Text>> = {
   Key: ({ key }) => formatKey(key),
   Method: ({ method = '-' }) => method,
+  Status: getStatus,
   'Last run': (job) => formatPastTime(job, job.lastRun?.startedAt),
   Outcome: ({ lastRun }) => (lastRun ? OUTCOMES[lastRun.outcome] : '-'),
   Took: ({ lastRun }) => (lastRun ? formatDuration(lastRun.endedAt.getTime() - lastRun.startedAt.getTime()) : '-'),
   'Ran on': ({ lastRun }) => describeProcess(lastRun),
   'Last success': (job) => formatPastTime(job, job.lastSuccess),
   'Last error': describeLastError,
-  'Running on': ({ running }) => describeProcess(running),
-  'Next due': ({ nextDue }) => formatTime(nextDue),
-  Notes: getNotes,
+  'Running on': ({ states }) => describeProcess(states[0]?.process),
+  'Next due': ({ nextDue, states }) => formatTime(states[0]?.code === 'skipped' ? undefined : nextDue),
   Reason: ({ paused }) => paused?.reason ?? '',
+  Notes: getNotes,
 };
 
 export function printJobTable(output: Output, jobs: readonly JobInfo[]): void {
@@ -29,7 +31,7 @@ export function printJobTable(output: Output, jobs: readonly JobInfo[]): void {
   printTable(output, Object.keys(COLUMNS), rows);
 }
 
-function describeProcess(run: JobInfo['running']): string {
+function describeProcess(run: JobState['process']): string {
   return run?.instance === undefined ? '' : `${run.instance} on ${String(run.host)}, pid ${String(run.pid)}`;
 }
 
@@ -41,15 +43,15 @@ function describeLastError({ lastError }: JobInfo): string {
   return `${kind} at ${formatTime(at)}`;
 }
 
-function getNotes({ running, paused, overdueMs, failingMs, error }: JobInfo): Text {
-  if (error !== undefined) return styled('red', 'invalid record');
+function getStatus({ states }: JobInfo): Text {
+  const text = states.map(({ label, since }) => (since ? `${label} since ${formatTime(since)}` : label)).join(', ');
+  if (states.some(({ severity }) => severity === 'error')) return styled('red', text);
+  return states.some(({ severity }) => severity === 'warning') ? styled('yellow', text) : text;
+}
 
-  const notes: string[] = [];
-  if (paused) notes.push(`paused since ${formatTime(paused.since)}`);
-  if (running) notes.push(`running since ${formatTime(running.startedAt)}`);
-  if (overdueMs > 0) notes.push(`overdue by ${formatDuration(overdueMs)}`);
-  if (failingMs > 0) notes.push(`failing for ${formatDuration(failingMs)}`);
-  return styled('yellow', notes.join(', '));
+function getNotes({ states }: JobInfo): string {
+  const notes = [...states.map(({ reason }) => reason), states.find(({ advice }) => advice)?.advice];
+  return notes.filter((note) => note !== undefined).join(' ');
 }
 
 function formatPastTime({ historyLostAt }: JobInfo, time: Date | undefined): string {

@@ -50,7 +50,7 @@ export class Operations {
     this.revoker = new Revoker(client, clock, slots, local, this.inspector);
 
     const log = logger && new IncidentLog(logger, clock, this.inspector);
-    this.jobs = new JobDirectory(client, clock, (error) =>
+    this.jobs = new JobDirectory(client, clock, this.inspector, (error) =>
       log?.logReportingFailure('This process could not add its jobs to the list that jobs() shows.', error),
     );
 

@@ -26,26 +26,6 @@ export interface FormerLeader {
   readonly isHeld: boolean | undefined;
 }
 
-/** What has become of a run that has started and has not recorded its end. */
-export interface RunHealth {
-  /**
-   * - `active`: it holds the job's lock
-   * - `silent`: it holds the lock, but its process has stopped sending heartbeats
-   * - `pastMaxHold`: `maxHold` has ended its lease, and it may still finish
-   * - `interrupted`: no process holds the lock
-   * - `unknown`: the backend could not be asked for the lock
-   */
-  readonly state: 'active' | 'silent' | 'pastMaxHold' | 'interrupted' | 'unknown';
-  readonly ageMs: number;
-  /** How many runs directly before this one have died, lost the lock or outlasted `maxHold`. */
-  readonly unfinishedAttempts: number;
-}
-
-export interface VisibleJob extends JobInfo {
-  /** Set if `running` is. */
-  readonly health: RunHealth | undefined;
-}
-
 /** One reading of one backend. */
 export interface BackendState {
   /** The kind of backend, such as `redis`. */
@@ -60,7 +40,7 @@ export interface BackendState {
   readonly formerLeaders: readonly FormerLeader[];
   readonly chains: readonly VisibleChain[];
   readonly gaps: readonly Gap[];
-  readonly jobs: readonly VisibleJob[];
+  readonly jobs: readonly JobInfo[];
   /** Why the jobs could not be read. */
   readonly jobsError: string | undefined;
 }
@@ -120,6 +100,8 @@ export type JobCommandRequest = PauseJobRequest | ResumeJobRequest;
 
 export interface JobCommandResponse {
   readonly outcome: 'paused' | 'alreadyPaused' | 'resumed' | 'notPaused' | 'otherPause';
+  /** With `alreadyPaused`, the pause that stays. */
+  readonly pause?: Json<JobPause>;
 }
 
 /** The response of `POST api/revoke` for a lease or a claim. */

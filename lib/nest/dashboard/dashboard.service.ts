@@ -88,9 +88,9 @@ export class DashboardService implements OnModuleInit {
   }
 
   private async commandJob(request: JobCommandRequest): Promise<JobCommandResponse> {
-    const outcome = await this.getView(request.backend).commandJob(request);
-    this.audit(request, JOB_ACTIONS[request.command], outcome);
-    return { outcome };
+    const response = await this.getView(request.backend).commandJob(request);
+    this.audit(request, JOB_ACTIONS[request.command], response.outcome);
+    return response;
   }
 
   private audit({ key, backend, reason }: ChangeRequest, action: string, outcome: string): void {

@@ -57,7 +57,7 @@ describe('jobs', () => {
       expect(getCell('RUNNING ON')).toBe(`web-2 on ${hostname()}, pid ${process.pid}`);
       expect(getCell('LAST SUCCESS')).toBe(`${lastSuccess?.toISOString().slice(0, 19)}Z`);
       expect(getCell('LAST ERROR')).toMatch(/^TypeError \(EMAILBOX\) at \S+Z$/);
-      expect(getCell('NOTES')).toMatch(/^running since \S+Z, failing for /);
+      expect(getCell('STATUS')).toMatch(/^running since \S+Z, failing since \S+Z$/);
       expect(JSON.parse(json)).toMatchObject({
         jobs: [
           {
@@ -114,7 +114,7 @@ describe('jobs', () => {
     const launcher = ['sh', '-c', 'stty cols 80; exec "$@"', 'sh'];
     const { stdout } = await CliProcess.onTerminal(['jobs'], getEnv('text'), launcher).result;
     expect(stdout.split('\r\n').filter((line) => line.length > 80)).toEqual([]);
-    expect(stdout).toMatch(/Notes +paused since \S+Z, failing for /);
+    expect(stdout).toMatch(/Status +paused since \S+Z/);
     expect(stdout).toMatch(/Reason +\\u001b\[2J\\u000aforged <b>%s<\/b> Größe a long .* ends\r\n/s);
     expect(stdout).toContain('web\\u202e1');
     expect((stdout + paused.stdout).replaceAll(/\r?\n/g, '')).not.toMatch(/\p{C}/u);
@@ -130,7 +130,9 @@ describe('pause-job and resume-job', () => {
     const key = 'repeat:report';
 
     expect(await cli('pause-job', 'report', '--reason', 'First')).toEqual(printed('Paused "repeat:report"'));
-    expect(await cli('pause-job', 'report', '--reason', 'Second')).toEqual(printed('was already paused'));
+    expect(await cli('pause-job', 'report', '--reason', 'Second')).toEqual(
+      printed('was already paused. Your reason has replaced "First".'),
+    );
     expect((await locker.jobStatus('report')).paused?.reason).toBe('Second');
     expect(await cli('resume-job', 'report')).toEqual(printed('Resumed "repeat:report"'));
     expect(await cli('resume-job', 'report')).toEqual(printed('is not paused'));
@@ -207,7 +209,7 @@ describe('pause-job and resume-job', () => {
 
       expect(getLaterTicks()).toEqual([]);
       const listed = await cli('jobs', 'report', '--max-overdue', '1s');
-      expect(listed).toMatchObject({ code: 0, stdout: expect.stringMatching(/paused since \S+Z +The bank is down/) });
+      expect(listed).toMatchObject({ code: 0, stdout: expect.stringMatching(/paused since \S+Z .* The bank is down/) });
       expect(listed.stdout).not.toContain('overdue');
 
       expect(await cli('resume-job', 'report')).toMatchObject({ code: 0 });

@@ -2,7 +2,15 @@ import { readdirSync } from 'node:fs';
 import { type BackendName, BACKENDS, startStores, stopStores, type Stores } from './backends.js';
 import { testCache, testGeneration } from './checks/cache.js';
 import { testClaims, testClaimToken } from './checks/claims.js';
-import { testCatalogue, testJobFacts, testJobRecovery, testJobs, testLateRun, testOnce } from './checks/job-records.js';
+import {
+  testCatalogue,
+  testJobFacts,
+  testJobRecovery,
+  testJobs,
+  testLateEnd,
+  testLateRun,
+  testOnce,
+} from './checks/job-records.js';
 import { testLiveLease, testLocks, testLockToken } from './checks/locks.js';
 import { testNestjsLock, testNestjsLockToken } from './checks/nestjs-locks.js';
 import { FIXTURES_FOLDER } from './fixture.js';
@@ -46,6 +54,7 @@ export function describeStoredData(backend: BackendName): void {
 
       if (format >= FIRST_FORMAT.claims) testClaims(getRestored);
       if (format >= FIRST_FORMAT.lateRuns) testLateRun(getRestored);
+      if (format >= FIRST_FORMAT.lateEnds) testLateEnd(getRestored);
       if (format >= FIRST_FORMAT.jobFacts) testJobFacts(getRestored);
       if (format >= FIRST_FORMAT.generations) testGeneration(getRestored);
       if (format >= FIRST_FORMAT.jobRecovery) testJobRecovery(getRestored);

@@ -10,6 +10,7 @@ export const FIRST_FORMAT = {
   jobFacts: 7,
   generations: 7,
   jobRecovery: 8,
+  lateEnds: 9,
 };
 
 export const NAMESPACE = 'shop';
@@ -23,6 +24,7 @@ export const KEYS = {
   finishedJob: 'report',
   crashedJob: 'cleanup',
   lateJob: 'backup',
+  lateEndedJob: 'compact',
   pausedJob: 'settle',
   skippedJob: 'remind',
   idlyResumedJob: 'archive',

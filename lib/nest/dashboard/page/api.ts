@@ -19,6 +19,7 @@ export type Waiter = Lock['waiters'][number];
 export type Chain = State['chains'][number];
 export type FormerLeader = State['formerLeaders'][number];
 export type Job = State['jobs'][number];
+export type JobState = Job['states'][number];
 export type Claim = Json<ClaimsResponse>['claims'][number];
 
 const TIMEOUT_MS = 15_000;

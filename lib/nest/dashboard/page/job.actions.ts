@@ -3,7 +3,7 @@ import type { Action } from './action.dialog.js';
 import { type Job, sendJobCommand, type State } from './api.js';
 import { h } from './dom.js';
 import { formatTime } from './format.js';
-import { keyText, notice } from './parts.js';
+import { keyText, note, notice } from './parts.js';
 
 export function pauseAction({ backend }: State, { key, method }: Job): Action {
   return {
@@ -37,12 +37,17 @@ export function resumeAction({ backend }: State, { key, method }: Job, pause: No
   };
 }
 
-function describeOutcome({ outcome }: JobCommandResponse): HTMLElement {
+function describeOutcome({ outcome, pause }: JobCommandResponse): HTMLElement {
   switch (outcome) {
     case 'paused':
       return notice('good', 'Paused', 'The job stays paused until it is resumed.');
     case 'alreadyPaused':
-      return notice('neutral', 'Already paused', 'Only the reason was replaced.');
+      return notice(
+        'warning',
+        'Already paused',
+        'The job has been paused since you opened this dialog. Nothing was changed.',
+        pause && note(`Paused at ${formatTime(pause.since)}, because: `, h('bdi', {}, pause.reason)),
+      );
     case 'resumed':
       return notice('good', 'Resumed', 'The job follows its schedule again.');
     case 'notPaused':

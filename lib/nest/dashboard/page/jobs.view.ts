@@ -1,10 +1,15 @@
-import type { Job } from './api.js';
+import type { Job, JobState } from './api.js';
 import { type Child, h } from './dom.js';
 import { escapeInvisible, formatDuration, formatTime } from './format.js';
-import { getJobStates, isOverdue, mayBeRemoved } from './job.state.js';
 import { badge, cell, keyText, note, processName, rowGroup, table } from './parts.js';
 
 const OUTCOMES = { done: ['good', 'Done'], failed: ['danger', 'Failed'], givenUp: ['danger', 'Given up'] } as const;
+
+const TONES = { normal: 'neutral', warning: 'warning', error: 'danger' } as const;
+
+export function getProblem({ states }: Job): JobState | undefined {
+  return states.find(({ severity }) => severity !== 'normal');
+}
 
 export function jobTable(jobs: readonly Job[], allowRevoke: boolean): HTMLElement {
   const headings = ['Job', 'Status', 'Last run', 'Last success', 'Next run', ...(allowRevoke ? ['Action'] : [])];
@@ -26,23 +31,24 @@ function jobRow(job: Job, allowRevoke: boolean): HTMLElement {
   );
 }
 
-function status(job: Job): Child[] {
-  const { running, health, paused } = job;
-  const states = getJobStates(job).map(({ label, tone, explanation }, index) =>
-    h(
-      'div',
-      { class: 'job-state' },
-      badge(tone, label),
-      explanation !== undefined && note(explanation),
-      // The state of a run comes first.
-      index === 0 && running && health && note(`Started ${formatDuration(health.ageMs)} ago`, ...on(running)),
-    ),
-  );
+function status({ states, paused }: Job): Child[] {
+  const advice = states.find((state) => state.advice !== undefined)?.advice;
   return [
-    ...states,
+    ...states.map(stateView),
     paused && note('Reason: ', h('bdi', {}, paused.reason)),
-    mayBeRemoved(job) && note('If you have removed this job, call forgetJob() or run the command forget-job.'),
+    advice !== undefined && note(advice),
   ];
+}
+
+function stateView({ code, label, severity, reason, since, ageMs = 0, process }: JobState): HTMLElement {
+  return h(
+    'div',
+    { class: 'job-state' },
+    badge(code === 'running' ? 'info' : TONES[severity], label.charAt(0).toUpperCase() + label.slice(1)),
+    reason !== undefined && note(reason),
+    since !== undefined &&
+      note(`${process ? 'Started' : 'Since'} ${formatTime(since)}, ${formatDuration(ageMs)} ago`, ...on(process)),
+  );
 }
 
 function lastRun(job: Job): Child[] {
@@ -50,7 +56,11 @@ function lastRun(job: Job): Child[] {
   if (!run) return missingRun(job);
   const [tone, outcome] = OUTCOMES[run.outcome];
   const duration = formatDuration(Date.parse(run.endedAt) - Date.parse(run.startedAt));
-  return [badge(tone, outcome), note(`${formatTime(run.startedAt)} · took ${duration}`, ...on(run))];
+  const isLate = job.states.some(({ code }) => code === 'late');
+  return [
+    badge(isLate ? 'warning' : tone, outcome),
+    note(`${formatTime(run.startedAt)} · took ${duration}`, ...on(run)),
+  ];
 }
 
 /** A job looks new after a data loss that no process has witnessed, so this never claims that it has not run. */
@@ -72,16 +82,18 @@ function lastError({ lastError: error }: Job): Child {
 }
 
 /** Names the process of a run, if its release records that. */
-function on(run: NonNullable<Job['running']>): Child[] {
-  if (run.instance === undefined) return [];
+function on(run: JobState['process']): Child[] {
+  if (run?.instance === undefined) return [];
   return [' on ', h('span', { class: 'phrase' }, ...processName(run))];
 }
 
 function nextRun(job: Job): Child[] {
-  const { nextDue, paused, overdueMs, intervalMs } = job;
-  if (nextDue === undefined || paused) return [note('–')];
+  const { nextDue, paused, overdueMs, intervalMs, states } = job;
+  const codes = new Set(states.map(({ code }) => code));
+  if (nextDue === undefined || paused || codes.has('skipped')) return [note('–')];
   const figure = h('div', { class: 'figure' }, formatTime(nextDue));
-  if (isOverdue(job)) return [figure, h('div', { class: 'late' }, `${formatDuration(overdueMs)} late`)];
+  const isLate = codes.has('overdue') || codes.has('delaysNextRun');
+  if (isLate) return [figure, h('div', { class: 'late' }, `${formatDuration(overdueMs)} late`)];
   return [figure, intervalMs !== undefined && note(`or up to ${formatDuration(intervalMs)} later`)];
 }
 

@@ -1,5 +1,4 @@
 import type { Holder, Job, State } from './api.js';
-import { delaysNextRun } from './job.state.js';
 
 /** The default of `warnAfter`. */
 const LONG_HOLD_MS = 60_000;
@@ -12,6 +11,6 @@ export function findLongHolds({ locks, jobs }: State): Set<Holder> {
 
 /** A leader holds its key by design, and a job may hold it until its next run. */
 function isLongHold({ ageMs, role }: Holder, job: Job | undefined): boolean {
-  if (role === 'job' && job) return delaysNextRun(job, ageMs);
+  if (role === 'job' && job) return job.states.some(({ code }) => code === 'delaysNextRun');
   return ageMs >= LONG_HOLD_MS && role !== 'leader';
 }

@@ -1,5 +1,5 @@
 import type { Holder, Job, Lock, State } from './api.js';
-import { getProblem } from './job.state.js';
+import { getProblem } from './jobs.view.js';
 import { findLongHolds } from './long-holds.js';
 
 const compare = (a = '', b = ''): number => a.localeCompare(b, 'en', { numeric: true });

@@ -1,6 +1,6 @@
 /* The small elements that several sections use. */
 
-import type { Holder, Job, Waiter } from './api.js';
+import type { Holder, JobState, Waiter } from './api.js';
 import { type Child, h } from './dom.js';
 
 export type Tone = 'neutral' | 'info' | 'good' | 'warning' | 'danger';
@@ -41,7 +41,7 @@ export function getKeywords(call: Holder | Waiter): string {
   return [call.label, call.host, `pid ${call.pid}`, 'token' in call ? call.token : undefined].join(' ');
 }
 
-export function processName({ instance, host, pid }: NonNullable<Job['running']> | Holder | Waiter): Child[] {
+export function processName({ instance, host, pid }: NonNullable<JobState['process']> | Holder | Waiter): Child[] {
   return [h('bdi', {}, instance), ' · ', h('bdi', {}, host), ' · ', h('span', { class: 'nowrap' }, `pid ${pid}`)];
 }
 

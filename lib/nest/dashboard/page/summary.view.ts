@@ -3,7 +3,7 @@
 import type { Lock, State } from './api.js';
 import { h } from './dom.js';
 import { formatCount, formatDuration } from './format.js';
-import { getProblem } from './job.state.js';
+import { getProblem } from './jobs.view.js';
 import { isLeader } from './locks.view.js';
 import { findLongHolds } from './long-holds.js';
 import { note, type Tone } from './parts.js';
@@ -70,7 +70,7 @@ function countDeadlocks({ chains }: State): Figure {
 }
 
 function countJobProblems({ jobs }: State): Figure {
-  const problems = jobs.flatMap((job) => getProblem(job)?.label.toLowerCase() ?? []);
+  const problems = jobs.flatMap((job) => getProblem(job)?.label ?? []);
   const labels = [...problems, ...jobs.filter(({ paused }) => paused).map(() => 'paused')];
   const kinds = [...Map.groupBy(labels, String)].map(([label, { length }]) => `${length} ${label}`);
   return {

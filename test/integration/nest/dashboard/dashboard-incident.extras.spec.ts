@@ -2,14 +2,15 @@
 
 import type { Page } from 'playwright-core';
 import type { JobOptions } from 'nestjs-locked/core';
-import { lockTableDdl, markTableDdl, postgres } from 'nestjs-locked/postgres';
+import { postgres } from 'nestjs-locked/postgres';
 import { redis } from 'nestjs-locked/redis';
 import { CommandChild } from '../../../support/processes/command-child.js';
 import { type RedisServer, startRedis } from '../../../support/servers/redis-server.js';
-import { type SqlServer, startPostgres } from '../../../support/servers/sql-server.js';
+import type { SqlServer } from '../../../support/servers/sql-server.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
 import { closeDashboards, startDashboard } from './dashboard.fixture.js';
 import { getFigures, getJobStates, getKeys, getSection, newPage, saveScreenshot, useBrowser } from './page.fixture.js';
+import { startPostgresWithTables } from './troubled-jobs.js';
 
 /** The commands of worker.child.mjs. */
 interface Commands {
@@ -36,13 +37,6 @@ const TIMEOUT_MS = 120_000;
 const EXPIRY_TIMEOUT_MS = 60_000;
 
 useBrowser();
-
-async function startPostgresWithTables(): Promise<SqlServer> {
-  const server = await startPostgres();
-  await server.createTable(lockTableDdl('postgres'), 'nestjs_locked');
-  await server.createTable(markTableDdl('postgres'), 'nestjs_locked_marks');
-  return server;
-}
 
 /** A restart without data would remove the tables of PostgreSQL too. */
 async function loseData(server: RedisServer | SqlServer): Promise<void> {

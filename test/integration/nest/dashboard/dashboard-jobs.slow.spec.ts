@@ -42,10 +42,10 @@ async function startWithJob({ allowRevoke = true, namespace = 'shop' } = {}) {
 
 describe('an unfinished run that no heartbeat reports', () => {
   const createRun = (ageMs: number) => ({ id: 'a', tick: 0, since: Date.now() - ageMs, attempt: 1 });
-  const getHealth = async (url: string) => (await getState(url)).jobs[0]?.health?.state;
+  const getHealth = async (url: string) => (await getState(url)).jobs[0]?.states[0]?.code;
 
   it.each([
-    ['active', 'its lock is held', true, false],
+    ['running', 'its lock is held', true, false],
     ['interrupted', 'its lock is free', false, false],
     ['pastMaxHold', 'its lock is free after maxHold', false, true],
   ])('is %s if %s', async (state, _, isHeld, isLate) => {
@@ -56,26 +56,26 @@ describe('an unfinished run that no heartbeat reports', () => {
     expect(await getHealth(url)).toBe(state);
   });
 
-  it.each([
-    [0, 0],
-    [1, 0],
-    [3, 2],
-  ])('with the attempt number %i follows %i unfinished attempts, from its start', async (attempt, count) => {
-    const { url, store } = await startWithJob();
-    await store({ run: { ...createRun(0), attempt } });
-
-    expect((await getState(url)).jobs[0]?.health?.unfinishedAttempts).toBe(count);
-  });
-
   it('is not interrupted if it ends while the dashboard reads it', async () => {
     const { url, backend, store } = await startWithJob();
     await store({ run: createRun(10_000) });
     jest.spyOn(backend, 'inspect').mockImplementation(async () => {
-      await store({ settled: 0 });
+      await store({ settled: 0, next: Date.now() + 60_000 });
       return [];
     });
 
-    expect(await getHealth(url)).toBe('active');
+    expect(await getHealth(url)).toBe('scheduled');
+  });
+
+  it('is not interrupted if another run replaces it while the dashboard reads it', async () => {
+    const { url, backend, store } = await startWithJob();
+    await store({ run: createRun(10_000) });
+    jest.spyOn(backend, 'inspect').mockImplementation(async () => {
+      await store({ run: { ...createRun(5_000), id: 'b' } });
+      return [];
+    });
+
+    expect(await getHealth(url)).toBe('running');
   });
 
   it('is not interrupted if its lock cannot be read', async () => {
@@ -83,16 +83,16 @@ describe('an unfinished run that no heartbeat reports', () => {
     await store({ run: createRun(10_000) });
     jest.spyOn(backend, 'inspect').mockRejectedValue(new LockBackendError('Busy.', { outcome: 'not-applied' }));
 
-    expect(await getHealth(url)).toBe('unknown');
+    expect(await getHealth(url)).toBe('unverified');
   });
 
-  it('is active, without a request for its lock, if it has just started', async () => {
+  it('is running, without a request for its lock, if it has just started', async () => {
     const { url, backend, store } = await startWithJob();
     jest.spyOn(Date, 'now').mockReturnValue(Date.now());
     await store({ run: createRun(500) });
     const inspect = jest.spyOn(backend, 'inspect');
 
-    expect([await getHealth(url), inspect.mock.calls]).toEqual(['active', []]);
+    expect([await getHealth(url), inspect.mock.calls]).toEqual(['running', []]);
   });
 });
 
@@ -111,7 +111,6 @@ describe('pausing a job through the dashboard', () => {
 
     await post(url).expect(200, { outcome: 'paused' });
     expect((await getState(url)).jobs[0]?.paused).toMatchObject({ reason: PAUSE.reason });
-    await post(url).expect(200, { outcome: 'alreadyPaused' });
     const resume = { command: 'resume', pause: await getPause(url) };
     await post(url, resume).expect(200, { outcome: 'resumed' });
     expect((await getState(url)).jobs[0]?.paused).toBeUndefined();
@@ -120,6 +119,16 @@ describe('pausing a job through the dashboard', () => {
     for (const entry of [/pause the job "shop:report".*"first\\nsecond". Outcome: paused/, /resume the.*: resumed/]) {
       expect(warn).toHaveBeenCalledWith(expect.stringMatching(entry));
     }
+  });
+
+  it('keeps and returns a pause that its user has not seen', async () => {
+    const { url, other } = await startWithJob();
+    await other.pauseJob('report', { reason: 'Do not resume' });
+    const pause = await getPause(url);
+
+    await post(url).expect(200, { outcome: 'alreadyPaused', pause });
+
+    expect(await getPause(url)).toMatchObject({ reason: 'Do not resume' });
   });
 
   it.each(['resume', 'resumeAndSkip'])('%s does not end a newer pause than the one that it names', async (command) => {

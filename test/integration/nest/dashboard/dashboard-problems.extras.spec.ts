@@ -1,7 +1,8 @@
 // How the page presents problems, with invented states. dashboard-incident.extras.spec.ts causes real ones.
 
 import type { Page } from 'playwright-core';
-import type { DashboardState, VisibleJob } from '../../../../lib/nest/dashboard/dashboard.messages.js';
+import type { JobInfo } from 'nestjs-locked';
+import type { DashboardState } from '../../../../lib/nest/dashboard/dashboard.messages.js';
 import {
   expectNoOverflow,
   getFigures,
@@ -40,13 +41,6 @@ const BUSY_STATE: DashboardState = {
     createLock('shop:zone', [createHolder(1, 'Zones.load', 90)]),
   ],
 };
-
-/** A run of `@Interval(180_000)`. The timer may have fired long after the tick, so the next tick can have passed. */
-const createIntervalRun = (age: number, overdue: number): VisibleJob => ({
-  ...createRunningJob('shop:a', 180, age, 'active'),
-  intervalMs: 180_000,
-  overdueMs: overdue * 1_000,
-});
 
 const getTitles = (page: Page): Promise<string[]> => page.locator('section h2 [id]').allTextContents();
 
@@ -173,9 +167,6 @@ it.each([
 
 describe('a job', () => {
   const failed = createJob('shop:a', 'A.run', 600, 130, 'failed');
-  const paused = { since: new Date(NOW), reason: 'A migration' };
-  const started = createRunningJob('shop:a', 600, 1, 'active');
-  const overdue = createJob('shop:a', 'A.run', 600, 1_330, 'done');
 
   it('shows a distinct state in each situation', async () => {
     const { page } = await openWithState(JOBS_STATE);
@@ -196,54 +187,13 @@ describe('a job', () => {
     expect((await getFigures(page))[3]).toBe('7');
   });
 
-  it.each<[string, string, VisibleJob]>([
-    ['whose interval has passed', 'Overdue', { ...createJob('shop:a', 'A.run', 60, 126, 'done'), intervalMs: 60_000 }],
-    [
-      'whose record was lost',
-      'Unknown',
-      { ...createJob('shop:a', 'A.run', 60, 1, 'done'), lastRun: undefined, nextDue: undefined },
-    ],
-    ['whose run keeps the next one waiting', 'Hung or late', createRunningJob('shop:a', 10, 16, 'active')],
-    ['whose run is much longer than the last one', 'Running', createRunningJob('shop:a', 180, 70, 'active')],
-    ['whose first run is long', 'Running', { ...createIntervalRun(80, 0), lastRun: undefined }],
-    ['whose run passes a tick before its timer fires again', 'Running', createIntervalRun(80, 70)],
-    ['whose run outlasts its interval', 'Hung or late', createIntervalRun(186, 6)],
-    [
-      'that starts beside a run that has outlasted maxHold',
-      'Hung or late',
-      { ...started, nextDue: started.running!.tick },
-    ],
-    [
-      'that starts after an unfinished attempt',
-      'Retrying',
-      { ...started, health: { ...started.health!, unfinishedAttempts: 1 } },
-    ],
-    ['that catches up', 'Running', { ...createRunningJob('shop:a', 600, 1, 'active'), overdueMs: 60_000 }],
-    [
-      'that runs after a failure',
-      'Running, Failing',
-      { ...createRunningJob('shop:a', 600, 1, 'active'), lastRun: failed.lastRun },
-    ],
-    ['that is paused during a run', 'Running, Paused', { ...createRunningJob('shop:a', 600, 1, 'active'), paused }],
-    ['whose lock cannot be read', 'Started', createRunningJob('shop:a', 600, 30, 'unknown')],
-  ])('%s is shown as "%s"', async (_, state, job) => {
-    const { page } = await openWithState({ ...EMPTY_STATE, jobs: [job] });
+  it('shows each of its states, and their advice once', async () => {
+    const job = createJob('shop:a', 'A.run', 600, 1_330, 'failed');
+    const states = job.states.map((state) => ({ ...state, advice: 'Call forgetJob().' }));
+    const { page } = await openWithState({ ...EMPTY_STATE, jobs: [{ ...job, states }] });
 
-    expect(await getJobStates(page)).toEqual({ 'shop:a': state });
-  });
-
-  it.each<[string, boolean, VisibleJob]>([
-    ['is overdue', true, overdue],
-    ['was interrupted, and is overdue', true, createRunningJob('shop:a', 600, 700, 'interrupted')],
-    ['has outlasted maxHold, and is overdue', true, createRunningJob('shop:a', 600, 700, 'pastMaxHold')],
-    ['has failed, and has no next tick', true, { ...failed, nextDue: undefined }],
-    ['has failed, and runs again on time', false, failed],
-    ['delays its next run', false, createRunningJob('shop:a', 600, 700, 'active')],
-    ['has ended its schedule', false, { ...overdue, nextDue: undefined, overdueMs: 0 }],
-  ])('that %s names forgetJob(): %s', async (_, isNamed, job) => {
-    const { page } = await openWithState({ ...EMPTY_STATE, jobs: [job] });
-
-    expect((await getSection(page, 'Jobs').textContent())?.includes('forgetJob()')).toBe(isNamed);
+    expect(await getJobStates(page)).toEqual({ 'shop:a': 'Overdue, Failing' });
+    expect(await page.getByText('Call forgetJob().').count()).toBe(1);
   });
 
   it.each([
@@ -256,9 +206,9 @@ describe('a job', () => {
     expect((await getSection(page, 'Jobs').locator('td').allTextContents()).slice(1, 3)).toEqual(cells);
   });
 
-  it.each<[string, boolean, number, VisibleJob[]]>([
-    ['is on time', false, 80, [createIntervalRun(80, 70)]],
-    ['delays its next run', true, 16, [createRunningJob('shop:a', 10, 16, 'active')]],
+  it.each<[string, boolean, number, JobInfo[]]>([
+    ['is on time', false, 80, [createRunningJob('shop:a', 180, 80, 'running')]],
+    ['delays its next run', true, 16, [createRunningJob('shop:a', 10, 16, 'delaysNextRun')]],
     ['cannot be read', true, 80, []],
   ])('that %s has a lock that counts and ranks as a long hold: %s', async (_, isLong, age, jobs) => {
     const locks = [createLock('shop:a', [createHolder(1, 'A.run', age, { role: 'job' })]), createBusyLock('shop:b', 2)];
@@ -270,10 +220,10 @@ describe('a job', () => {
   });
 
   it("shows its last success, its instances, its last error and the reason of its pause, with a user's text as text", async () => {
-    const running = createRunningJob('shop:<b>a</b>', 600, 1, 'active');
-    const job: VisibleJob = {
+    const running = createRunningJob('shop:<b>a</b>', 600, 1, 'running');
+    const job: JobInfo = {
       ...running,
-      running: { ...running.running!, instance: '<b>now</b>' },
+      states: [{ ...running.states[0]!, process: { ...running.running!, instance: '<b>now</b>' } }],
       lastRun: { ...failed.lastRun!, instance: '<b>before</b>' },
       lastSuccess: new Date('2026-03-10T09:00:00Z'),
       lastError: { name: '<b>Error</b>', code: `<b>\u202E${'E'.repeat(80)}</b>`, at: new Date(NOW) },

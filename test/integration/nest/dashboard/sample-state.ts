@@ -1,7 +1,8 @@
 /* Invented states for the layout tests and the screenshots. They contain every kind of row that the page can show. */
 
-import type { HolderInfo, LockInfo, WaiterInfo } from 'nestjs-locked';
-import type { DashboardState, RunHealth, VisibleJob } from '../../../../lib/nest/dashboard/dashboard.messages.js';
+import type { HolderInfo, JobInfo, LockInfo, WaiterInfo } from 'nestjs-locked';
+import { createJobState, type JobStateCode } from '../../../../lib/core/operations/job-state.js';
+import type { DashboardState } from '../../../../lib/nest/dashboard/dashboard.messages.js';
 
 export const NOW = Date.parse('2026-03-10T14:32:10Z');
 
@@ -33,25 +34,37 @@ export function createLock(key: string, holders: HolderInfo[], waiters: WaiterIn
   return { key, state: 'held', holders, unknownHolders: 0, expiresInMs: 8_000, waiters, waiting, longestWaitMs };
 }
 
+const INVALID = { ...createJobState('invalid'), reason: 'The job record is invalid.' };
+
+const createState = (code: JobStateCode, age: number) => ({
+  ...createJobState(code),
+  since: ago(age),
+  ageMs: age * 1_000,
+});
+
 export function createJob(
   key: string,
   method: string,
   period: number,
   age: number,
   outcome: 'done' | 'failed',
-): VisibleJob {
+): JobInfo {
   const endedAt = ago(age - 12);
   const hasFailed = outcome === 'failed';
+  const problems = [
+    ...(age > period ? [createState('overdue', age - period)] : []),
+    ...(hasFailed ? [createState('failing', age - 12)] : []),
+  ];
   return {
     ...{
       key,
       method,
       error: undefined,
       running: undefined,
-      health: undefined,
       paused: undefined,
       intervalMs: undefined,
     },
+    states: problems.length > 0 ? problems : [createJobState('scheduled')],
     lastRun: { tick: ago(age), startedAt: ago(age), endedAt, outcome, ...createOrigin(2) },
     lastSuccess: hasFailed ? ago(age + period - 12) : endedAt,
     lastError: hasFailed ? { name: 'TimeoutError', code: 'ETIMEDOUT', at: endedAt } : undefined,
@@ -62,11 +75,11 @@ export function createJob(
 }
 
 /** A job whose last run took 12 s, and whose current run is `age` seconds old. */
-export function createRunningJob(key: string, period: number, age: number, state: RunHealth['state']): VisibleJob {
+export function createRunningJob(key: string, period: number, age: number, code: JobStateCode): JobInfo {
   return {
     ...createJob(key, 'ExportJob.run', period, age + period, 'done'),
     running: { tick: ago(age), startedAt: ago(age), ...createOrigin(1) },
-    health: { state, ageMs: age * 1_000, unfinishedAttempts: 0 },
+    states: [{ ...createState(code, age), process: createOrigin(1) }],
     nextDue: ago(age - period),
     overdueMs: Math.max(0, age - period) * 1_000,
   };
@@ -146,11 +159,11 @@ export const JOBS_STATE: DashboardState = {
   allowRevoke: true,
   jobs: [
     createJob('shop:cron', 'ReportJob.run', 3_600, 1_930, 'done'),
-    { ...createJob('shop:interval', 'PollJob.run', 60, 110, 'done'), intervalMs: 60_000 },
-    createRunningJob('shop:running', 600, 1, 'active'),
-    createRunningJob('shop:hung', 3_600, 4_000, 'active'),
+    { ...createJob('shop:interval', 'PollJob.run', 60, 50, 'done'), intervalMs: 60_000 },
+    createRunningJob('shop:running', 600, 1, 'running'),
+    createRunningJob('shop:hung', 3_600, 4_000, 'delaysNextRun'),
     createRunningJob('shop:late', 600, 40, 'pastMaxHold'),
-    createRunningJob('shop:silent', 600, 8, 'silent'),
+    createRunningJob('shop:silent', 600, 8, 'notResponding'),
     createRunningJob('shop:killed', 600, 30, 'interrupted'),
     createJob('shop:failing', 'PricesJob.sync', 600, 130, 'failed'),
     createJob('shop:overdue', 'MailJob.send', 600, 1_330, 'done'),
@@ -158,10 +171,12 @@ export const JOBS_STATE: DashboardState = {
       ...createJob('shop:paused', 'BillingJob.run', 600, 1_330, 'failed'),
       paused: { since: ago(900), reason: 'The bank is down' },
       overdueMs: 0,
+      states: [createState('paused', 900)],
     },
     {
       ...createJob('shop:invalid', 'CleanupJob.run', 60, 0, 'done'),
       ...{ lastRun: undefined, lastSuccess: undefined, nextDue: undefined, error: 'The job record is invalid.' },
+      states: [INVALID],
     },
   ],
 };
@@ -202,10 +217,11 @@ export const UNUSUAL_STATE: DashboardState = {
     },
   ],
   jobs: [
-    createRunningJob('shop:export', 600, 10, 'active'),
+    createRunningJob('shop:export', 600, 10, 'running'),
     {
       ...createJob('shop:cleanup', 'CleanupJob.run', 60, 0, 'done'),
       ...{ lastRun: undefined, lastSuccess: undefined, nextDue: undefined, error: 'The job record is invalid.' },
+      states: [INVALID],
     },
   ],
 };

@@ -68,6 +68,14 @@ export function testLateRun(getRestored: GetRestored): void {
   });
 }
 
+export function testLateEnd(getRestored: GetRestored): void {
+  it('calls a job late whose last run has ended after maxHold', async () => {
+    const [job] = await getRestored().locker.jobs({ prefix: KEYS.lateEndedJob });
+
+    expect(job?.states).toMatchObject([{ code: 'late' }]);
+  });
+}
+
 export function testJobFacts(getRestored: GetRestored): void {
   it('reports the last success, the last error and the process of a job', async () => {
     const { lastRun, lastSuccess, lastError } = await getRestored().locker.jobStatus(KEYS.pausedJob);

@@ -171,6 +171,11 @@ if (format >= FIRST_FORMAT.claims) Object.assign(results, await writeClaims());
 if (format >= FIRST_FORMAT.jobFacts) await writeJobFacts();
 if (format >= FIRST_FORMAT.generations) await writeGeneration();
 
+if (format >= FIRST_FORMAT.lateEnds) {
+  const job = locks.job(KEYS.lateEndedJob, schedule, { maxHold: 1_000 });
+  await job.ring(({ signal }) => pollUntil('maxHold has passed', () => Promise.resolve(signal.aborted)));
+}
+
 if (format >= FIRST_FORMAT.jobRecovery) {
   await writeSkippedTick();
   await writeIdleResume();

@@ -4,21 +4,36 @@ import { LockUsageError } from '../../../contract/errors.js';
 import type { LockerContext } from '../../../lease/context.js';
 import type { Resumption } from '../../../operations/operations.options.js';
 import { getActivePause, getLastResumeTime, type JobFacts, type Pause } from '../records/job-facts.js';
+import type { JobPause } from '../records/job.status.js';
 import type { JobKeeper } from '../recovery/job-keeper.js';
 import { JobRecordRepository } from '../records/job-record.repository.js';
 import { settleSkippedTicks } from './skipped-ticks.js';
 
-/** Stores the pause in the job's facts (see `job-facts.ts`). Returns whether the job was not paused yet. */
-export async function pauseJob(keeper: JobKeeper, key: string, reason: string): Promise<boolean> {
+/**
+ * Stores the pause in the job's facts (see `job-facts.ts`).
+ *
+ * @param ifPaused what happens to the reason of a pause that is already active
+ * @returns the pause that was already active, if any
+ */
+export async function pauseJob(
+  keeper: JobKeeper,
+  key: string,
+  reason: string,
+  ifPaused: 'replace' | 'keep',
+): Promise<JobPause | undefined> {
   const repository = keeper.getFacts(key);
   const { previous } = await repository.update((facts, now) => {
+    const active = getActivePause(facts);
+    if (active && ifPaused === 'keep') return undefined;
+
     // The start identifies a pause, so it comes after the last resumption even within one millisecond.
-    const since = getActivePause(facts)?.since ?? Math.max(now, getLastResumeTime(facts) + 1);
+    const since = active?.since ?? Math.max(now, getLastResumeTime(facts) + 1);
     return { ...facts, pause: { since, reason } };
   });
 
   await keeper.announce(key, repository);
-  return getActivePause(previous) === undefined;
+  const earlier = getActivePause(previous);
+  return earlier && { since: new Date(earlier.since), reason: earlier.reason };
 }
 
 /**

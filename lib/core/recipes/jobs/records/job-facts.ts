@@ -107,7 +107,7 @@ export function addStart(facts: JobFacts, { last }: JobRecord, origin: RunOrigin
 /** Adds the end of a run. Late runs end in any order, so no time goes back. Adding an end twice changes nothing. */
 export function addEnd(facts: JobFacts, { ended, outcome }: EndedRun, origin?: RunOrigin, error?: ErrorKind): JobFacts {
   // With these defaults, any end is later than a missing success, and earlier than a missing failure.
-  const { lastSuccess = -Infinity, failingSince = Infinity, lastError } = facts;
+  const { lastSuccess = -Infinity, failingSince = Infinity } = facts;
   const last = origin && origin.since >= (facts.last?.since ?? -Infinity) ? origin : facts.last;
 
   if (outcome === 'done') {
@@ -117,11 +117,15 @@ export function addEnd(facts: JobFacts, { ended, outcome }: EndedRun, origin?: R
   }
 
   return {
-    ...facts,
+    ...(error ? addError(facts, error, ended) : facts),
     last,
-    lastError: error && ended >= (lastError?.at ?? -Infinity) ? { ...error, at: ended } : lastError,
     failingSince: ended >= lastSuccess ? Math.min(failingSince, ended) : facts.failingSince,
   };
+}
+
+/** Adds an error, unless a later one is known. */
+export function addError(facts: JobFacts, error: ErrorKind, at: number): JobFacts {
+  return at >= (facts.lastError?.at ?? -Infinity) ? { ...facts, lastError: { ...error, at } } : facts;
 }
 
 /**

@@ -38,6 +38,8 @@ export interface EndedRun {
   readonly since: number;
   readonly ended: number;
   readonly outcome: RunOutcome;
+  /** Present only if the run of a job has ended after `maxHold`. */
+  readonly isLate?: true;
 }
 
 /** The state of a job or of a `once()` key. It is stored as JSON in the backend, so the field names must not change. */

@@ -73,8 +73,12 @@ export function mergeEnd(record: JobRecord, own: StartedRun, ended: SettledRecor
  */
 export function mergeUnfinished(record: JobRecord, own: StartedRun, failed: SettledRecord): JobRecord | undefined {
   const { run } = record;
-  if (run?.id === own.id) return keepUnlessSettled(record, { ...run, isLate: false });
-  return (run?.tick ?? -Infinity) > failed.settled ? mergeEnd(record, own, failed) : undefined;
+  if (run?.id !== own.id) return (run?.tick ?? -Infinity) > failed.settled ? mergeEnd(record, own, failed) : undefined;
+  if (hasUnsettledRun(record)) return { ...record, run: { ...run, isLate: false } };
+
+  // The tick has been given up or done, and its last attempt has now ended. So the job waits for its next tick.
+  const next = (record.next ?? Infinity) <= failed.settled ? failed.next : record.next;
+  return withoutRun(record, next);
 }
 
 /** Takes back the attempt of an interrupted run, so that it does not count towards giving the tick up. */
@@ -93,9 +97,10 @@ export function isRepeated({ run, last }: JobRecord, own: StartedRun): boolean {
 
 /** Stores a run that will not finish. If a late run has settled its tick, no takeover would ever remove it. */
 function keepUnlessSettled(record: JobRecord, run: StartedRun): JobRecord {
-  if (hasUnsettledRun(record)) return { ...record, run };
+  return hasUnsettledRun(record) ? { ...record, run } : withoutRun(record, record.next);
+}
 
-  const { settled, last, next } = record;
+function withoutRun({ settled, last }: JobRecord, next: number | undefined): JobRecord {
   return { ...(settled !== undefined && { settled }), ...(last && { last }), ...(next !== undefined && { next }) };
 }
 

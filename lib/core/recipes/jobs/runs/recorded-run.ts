@@ -137,13 +137,19 @@ async function recordEnd(execution: Execution, result: RunResult, endedAt: numbe
 
   if (end === 'unfinished') {
     await lateMarker?.cancel();
-    if (!(await recordUnfinished(records, lease, run, endedAt))) return result;
+
+    if (!(await recordUnfinished(records, lease, run, endedAt))) {
+      if (failure) run.facts?.writeError(failure.error, endedAt);
+      return result;
+    }
 
     run.facts?.writeEnd(run.getSettledRecord(endedAt, 'failed').last, failure);
     return { ...result, end: 'failed' };
   }
 
-  const settled = run.getSettledRecord(endedAt, end);
+  const record = run.getSettledRecord(endedAt, end);
+  const isLate = run.kind !== 'once' && lease.lostReason === 'maxHold';
+  const settled = isLate ? { ...record, last: { ...record.last, isLate } } : record;
   const isRecorded = await recordOutcome(execution, settled);
   run.facts?.writeEnd(settled.last, failure);
   if (isRecorded) return result;

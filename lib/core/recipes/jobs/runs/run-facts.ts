@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import { ignoreErrors } from '../../../util/ignore-errors.js';
 import { isObject } from '../../../util/is-object.js';
-import { addEnd, addStart, type ErrorKind, type RunOrigin } from '../records/job-facts.js';
+import { addEnd, addError, addStart, type ErrorKind, type RunOrigin } from '../records/job-facts.js';
 import type { FactsChange, JobFactsSnapshot } from '../records/job-facts.repository.js';
 import type { EndedRun, JobRecord } from '../records/job-record.js';
 import type { JobRuntime } from '../job-runtime.js';
@@ -41,6 +41,12 @@ export class RunFactsWriter {
   writeEnd(run: EndedRun, failure: { readonly error: unknown } | undefined): void {
     const error = failure && describeKind(failure.error);
     this.#write((facts) => addEnd(facts, run, this.#origin, error));
+  }
+
+  /** Keeps the error of an attempt that does not end its tick. It explains why that tick may be given up. */
+  writeError(error: unknown, at: number): void {
+    const kind = describeKind(error);
+    this.#write((facts) => addError(facts, kind, at));
   }
 
   /** Never rejects. */

@@ -1,0 +1,92 @@
+/* Judges the health of a job, without I/O. The dashboard and the command line only display the result. */
+
+import type { JobRecordSnapshot } from '../recipes/jobs/records/job-record.repository.js';
+import type { JobStatus } from '../recipes/jobs/records/job.status.js';
+import { createJobState, type JobState, type JobStateCode } from './job-state.js';
+import type { LockInfo } from './lock-info.js';
+
+/** Every job is briefly overdue between its tick and the start of its run. */
+const OVERDUE_AFTER_MS = 5_000;
+
+const REMOVED_JOB_ADVICE = 'If you have removed this job, call forgetJob() or run the command forget-job.';
+
+/** What is known about a job at the backend's time `now`. */
+export interface JobEvidence extends Pick<JobRecordSnapshot, 'record' | 'now'> {
+  readonly status: JobStatus;
+  /** The job's lock, if it was read while the backend had this record. */
+  readonly lock?: LockInfo | undefined;
+}
+
+/** Returns at least one state. That of a current run comes first. */
+export function judgeJob(evidence: JobEvidence): JobState[] {
+  const { record, status, now } = evidence;
+  const { paused, nextDue, overdueMs, failingMs } = status;
+  const run = findRun(evidence);
+  const runCode = run && judgeRun(evidence, now - run.startedAt.getTime());
+  const isNextSettled = record.next !== undefined && record.next <= (record.settled ?? -Infinity);
+  const isOverdue = overdueMs > getAllowedDelayMs(evidence, isNextSettled);
+
+  // No run would ever end such a problem if the job has been removed from the code.
+  const isAbandoned = (!run || runCode === 'interrupted') && (isOverdue || !nextDue);
+
+  const toState = (code: JobStateCode, ageMs?: number): JobState => {
+    const state = createJobState(code);
+    const advice = isAbandoned && state.severity !== 'normal' ? REMOVED_JOB_ADVICE : undefined;
+    return { ...state, ageMs, since: ageMs === undefined ? undefined : new Date(now - ageMs), advice };
+  };
+
+  const states: JobState[] = [];
+
+  if (run && runCode) {
+    const { instance, host, pid, startedAt } = run;
+    states.push({ ...toState(runCode, Math.max(0, now - startedAt.getTime())), process: { instance, host, pid } });
+  }
+
+  if (paused) return [...states, toState('paused', now - paused.since.getTime())];
+  if (!run && isOverdue) states.push(toState('overdue', overdueMs));
+
+  if (record.last && record.last.outcome !== 'done') states.push(toState('failing', failingMs));
+  else if (record.last?.isLate) states.push(toState('late'));
+
+  if (states.length > 0) return states;
+  if (nextDue) return [toState(isNextSettled ? 'skipped' : 'scheduled')];
+  return [toState(record.last ? 'notScheduled' : 'unknown')];
+}
+
+/** If the backend has lost the start of a run, the holder of the job's lock still shows it. */
+function findRun({
+  record: { last },
+  status,
+  lock,
+}: JobEvidence): Omit<NonNullable<JobStatus['running']>, 'tick'> | undefined {
+  if (status.running) return status.running;
+
+  // A run records its end before it releases the lock.
+  const holder = lock?.holders.find(({ role, since }) => role === 'job' && since.getTime() > (last?.ended ?? 0));
+  return holder && !holder.revocation ? { ...holder, startedAt: holder.since } : undefined;
+}
+
+function judgeRun({ record: { run, next = Infinity }, now, status, lock }: JobEvidence, ageMs: number): JobStateCode {
+  if (run?.isLate) return 'pastMaxHold';
+  if (lock?.holders[0]?.isSilent) return 'notResponding';
+  if (lock?.state === 'free') return 'interrupted';
+  if (lock?.state === 'unknown') return 'unverified';
+  // Without its start, the record's next tick can be the one that is running.
+  if (!run && next <= now - ageMs) return 'running';
+
+  // A start advances `next`, unless an earlier run has outlasted `maxHold` and has not ended.
+  if (next <= (run?.tick ?? -Infinity)) return 'afterLateRun';
+  // A run that has just taken over has not delayed its job, and an interval's timer fires one period after the start.
+  if (Math.min(status.overdueMs, ageMs - (status.intervalMs ?? 0)) > OVERDUE_AFTER_MS) return 'delaysNextRun';
+  return run && run.attempt > 1 ? 'retrying' : 'running';
+}
+
+/**
+ * The timer of an interval fires up to one period after its tick. A resumption with `skip` settles the stored next tick,
+ * and only a process that has the schedule can replace it. The real one is at most one period away.
+ */
+function getAllowedDelayMs({ record: { last, next = 0 }, status }: JobEvidence, isNextSettled: boolean): number {
+  const lastPeriodMs = last?.tick !== undefined && last.tick < next ? next - last.tick : Infinity;
+  const skippedMs = isNextSettled ? (status.intervalMs ?? lastPeriodMs) : 0;
+  return OVERDUE_AFTER_MS + (status.intervalMs ?? 0) + skippedMs;
+}
