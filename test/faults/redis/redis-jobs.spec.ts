@@ -13,7 +13,7 @@ jest.setTimeout(90_000);
 const YEARLY = every(365 * 24 * 3_600_000);
 const REASON = { reason: 'Migrating the ledger' };
 
-/** Waits for 20 s at most, so the check of the catalogue every 45 s cannot satisfy it. */
+/** Waits for 20 s at most, so the hourly check of the catalogue cannot satisfy it. */
 function untilRestored(locker: Locker): Promise<void> {
   return pollUntil('the job is listed with its next tick and its pause', async () => {
     const [job] = await locker.jobs();

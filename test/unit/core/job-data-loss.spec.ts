@@ -333,6 +333,44 @@ describe('a resumed job', () => {
   });
 });
 
+describe('a backend other than Redis, which is not polled', () => {
+  async function startUnpolledProcess(): Promise<Locker> {
+    const locker = fixture.createLocker({ heartbeat: false, logger: { warn: () => undefined } });
+    await getJob(locker).catchUp(HOUR, record);
+    await fixture.clock.advance(POLL_MS);
+    return locker;
+  }
+
+  it('has the job again after its next tick, and lists it within an hour', async () => {
+    const locker = await startUnpolledProcess();
+    await loseData();
+    await tick(locker);
+    await fixture.clock.advance(POLL_MS);
+
+    expect(await fixture.locker.jobs()).toMatchObject([{ nextDue: at(2), lastRun: { tick: at(1) } }]);
+  });
+
+  it('gets a pause back from a process that has left out a tick because of it', async () => {
+    const locker = await startUnpolledProcess();
+    await runCommand((cli) => cli.pauseJob(KEY, REASON));
+    await tick(locker);
+    await loseData();
+    await fixture.clock.advance(POLL_MS);
+
+    expect((await getStatus()).paused).toMatchObject(REASON);
+  });
+
+  it('gets a pause back at the next tick of the process that has set it', async () => {
+    const locker = await startUnpolledProcess();
+    await locker.pauseJob(KEY, REASON);
+    await fixture.clock.advance(POLL_MS);
+    await loseData();
+    await tick(locker);
+
+    expect([started, (await getStatus()).paused]).toMatchObject([[], REASON]);
+  });
+});
+
 describe('a forgotten job', () => {
   it('is neither polled nor restored by the process that has paused it', async () => {
     await (await startProcess()).close();

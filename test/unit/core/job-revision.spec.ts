@@ -1,5 +1,6 @@
-// How processes learn of pauses, and what that costs. A wrapper of the memory backend imitates a server.
+// How processes learn of pauses, and what that costs. A wrapper of the memory backend imitates Redis.
 import { jest } from '@jest/globals';
+import { createServerChangeReporter } from '../../../lib/core/backend/server-changes.js';
 import { getJobFactsKey } from '../../../lib/core/contract/derived-key.js';
 import { MAX_MARK_LENGTH } from '../../../lib/core/contract/marks.js';
 import { every, Locker } from '../../../lib/core/index.js';
@@ -16,6 +17,7 @@ let fixture: Fixture;
 
 beforeEach(() => {
   fixture = new Fixture({ heartbeat: false });
+  createServerChangeReporter(fixture.backend);
 });
 
 describe('a process with many jobs', () => {

@@ -4,6 +4,7 @@ import { delayRequest, fails } from '../../../support/core/faulty-backend.js';
 import { Fleet, type Process } from './fleet.js';
 
 const MINUTE = every(60_000);
+const HOUR = 3_600_000;
 
 describe('jobs()', () => {
   let fleet: Fleet;
@@ -60,15 +61,15 @@ describe('jobs()', () => {
     expect(await listKeys()).toEqual(['report']);
   });
 
-  test.each([1_000, 44_000, 3_600_000])(
-    'lists a daily job again within a minute if the backend loses the catalogue after %i ms',
+  test.each([1_000, HOUR - 1_000, 3 * HOUR])(
+    'lists a daily job again within an hour if the backend loses the catalogue after %i ms',
     async (delayMs) => {
       worker.locks.job('report', every(86_400_000), { method: 'Reports.send' });
       await fleet.clock.advance(delayMs);
       const key = getCatalogueKey(0);
       await fleet.real.marks.replace(key, (await fleet.real.marks.read(key)).text, 'gone', 0);
       expect(await listKeys()).toEqual([]);
-      await fleet.clock.advance(60_000);
+      await fleet.clock.advance(HOUR);
       expect(await operator.locks.jobs()).toMatchObject([{ key: 'report', method: 'Reports.send' }]);
     },
   );
@@ -89,11 +90,11 @@ describe('jobs()', () => {
     worker.locks.job('report', MINUTE).setTimerCheck(() => isStopped);
     await fleet.clock.advance(0);
     expect(await operator.locks.forgetJob('report')).toBe(true);
-    await fleet.clock.advance(120_000);
+    await fleet.clock.advance(2 * HOUR);
     expect(await listKeys()).toEqual([]);
 
     isStopped = false;
-    await fleet.clock.advance(60_000);
+    await fleet.clock.advance(HOUR);
     expect(await listKeys()).toEqual(['report']);
   });
 
@@ -102,20 +103,21 @@ describe('jobs()', () => {
     await fleet.clock.advance(0);
     jobs[0]?.remove();
     await operator.locks.forgetJob('a');
-    await fleet.clock.advance(120_000);
+    await fleet.clock.advance(2 * HOUR);
     expect(await listKeys()).toEqual(['b']);
 
     jobs[1]?.stop();
     const requests = worker.backend.calls.length;
-    await fleet.clock.advance(120_000);
+    await fleet.clock.advance(2 * HOUR);
     expect([worker.backend.calls.length, fleet.clock.pendingTimers]).toEqual([requests, 0]);
   });
 
   test('a slow check does not add a job that was stopped and forgotten meanwhile', async () => {
     const job = worker.locks.job('report', MINUTE);
-    await fleet.clock.advance(0);
+    // The first poll for pauses also checks the catalogue.
+    await fleet.clock.advance(5_000);
     worker.backend.next.readMark = [delayRequest(1_000)];
-    await fleet.clock.advance(45_500);
+    await fleet.clock.advance(HOUR + 500);
     job.remove();
     await operator.locks.forgetJob('report');
     await fleet.clock.advance(1_000);
