@@ -39,6 +39,13 @@ it.each<[string, number[], boolean]>([
   expect(describeZone(expression, 'Europe/Berlin')?.hasSameTicksIn('Europe/Atlantis', offsets)).toBe(expected);
 });
 
+it.each([
+  ['Europe/Berlin', HOUR],
+  ['Europe/Atlantis', 2 * HOUR],
+])('takes the offset of %s in January as %i ms', (name, expected) => {
+  expect(describeZone('0 3 * * *', 'UTC')?.getOffsetIn(name, [HOUR, 2 * HOUR], Date.UTC(2030, 0))).toBe(expected);
+});
+
 it.each<[string, object, boolean]>([
   ['0 3 * * *', {}, true],
   ['0 3 * * *', { timeZone: 'local' }, true],

@@ -1,5 +1,6 @@
-// A NestJS application with @Cron jobs, controlled over IPC by cron-jobs.spec.ts. It uses the version of the package
-// that its location resolves. The wall clock is fake, and so are the timers of `cron`. Leases use real time.
+// A NestJS application with @Cron jobs, controlled over IPC by cron-jobs.spec.ts and job-zones.spec.ts. It uses the
+// version of the package that its location resolves. The wall clock is fake, and so are the timers of `cron`. Leases
+// use real time.
 import 'reflect-metadata';
 import { Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
@@ -27,6 +28,12 @@ Object.assign(globalThis, {
 const calls = [];
 const runs = [];
 let app;
+let refusals = 0;
+
+function countRefusal(error) {
+  if (!/refuses.*has no `timeZone`/.test(error.message)) throw error;
+  refusals++;
+}
 
 function defineJob({ key, expression, timeZone }) {
   class Job {
@@ -39,7 +46,7 @@ function defineJob({ key, expression, timeZone }) {
   Locked(key, { once: 'tick', catchUp: '1d' })(Job.prototype, 'run', descriptor);
   const locked = descriptor.value;
   descriptor.value = function () {
-    calls.push(locked.call(this));
+    calls.push(locked.call(this).catch(countRefusal));
     return calls.at(-1);
   };
   Cron(expression, { timeZone })(Job.prototype, 'run', descriptor);
@@ -59,6 +66,7 @@ const commands = {
   async start(url, jobs, time) {
     await app?.close();
     now = time;
+    refusals = 0;
     class Root {}
     const imports = [ScheduleModule.forRoot(), LockModule.forRoot({ backend: createBackend(url) })];
     Module({ imports, providers: jobs.map(defineJob) })(Root);
@@ -77,6 +85,6 @@ const commands = {
 process.on('message', async ({ id, command, args }) => {
   await commands[command](...args);
   await Promise.all(calls.splice(0));
-  process.send({ id, result: { runs: runs.splice(0), module: import.meta.resolve('nestjs-locked') } });
+  process.send({ id, result: { runs: runs.splice(0), refusals, module: import.meta.resolve('nestjs-locked') } });
 });
 process.on('disconnect', () => process.exit());

@@ -26,10 +26,11 @@ Module({
 })(AppModule);
 
 const logger = { log() {}, warn() {}, error: (error) => process.send({ error: String(error) }) };
-process.on('warning', ({ id }) => process.send({ warning: id }));
+process.on('warning', ({ id, message }) => id === 'job-time-zone' && process.send({ warning: `${id} ${message}` }));
 
 try {
   const app = await NestFactory.createApplicationContext(AppModule, { logger, abortOnError: false });
+  app.enableShutdownHooks();
   const locks = app.get(LockService);
   if (kind === 'scheduleJob()') locks.scheduleJob('report', { cron, ...options }, run);
   if (kind === 'lockCronJob()') {

@@ -5,6 +5,7 @@ import { getJobFactsKey } from '../../../../lib/core/contract/derived-key.js';
 import { Child } from '../../../support/processes/child.js';
 import { RedisKeyspace } from '../../../support/servers/redis-keyspace.js';
 import { type Server, startServer } from '../../../support/servers/start-server.js';
+import { pollUntil } from '../../../support/timing/poll-until.js';
 
 interface Message {
   readonly startup?: string;
@@ -24,7 +25,7 @@ interface Setup {
 jest.setTimeout(120_000);
 
 const [BERLIN, TOKYO] = ['Europe/Berlin', 'Asia/Tokyo'];
-const CONFLICT = /"report" has no `timeZone`.*Set `timeZone`/;
+const WARNING = /^job-time-zone .*"report" has no `timeZone`.*Set `timeZone`/;
 /** Due every second, in every zone, except in a month that is far away. The ticks therefore depend on the zone. */
 const EVERY_SECOND = `* * * * ${[11, 0, 1].map((ahead) => ((new Date().getUTCMonth() + ahead) % 12) + 1).join()} *`;
 
@@ -33,7 +34,8 @@ let keyspace: RedisKeyspace;
 let locker: Locker;
 const children: Child<Message>[] = [];
 
-const stopAll = () => Promise.all(children.splice(0).map((child) => child.stop()));
+// A killed process would keep the job's lock until its lease expires.
+const stopAll = () => Promise.all(children.splice(0).map((child) => child.stop('SIGTERM')));
 
 beforeAll(async () => {
   server = await startServer('redis');
@@ -68,29 +70,37 @@ async function storeFacts(facts: object): Promise<void> {
   while (!(await marks.replace(key, (await marks.read(key)).text, JSON.stringify({ v: 1, ...facts }))));
 }
 
-it('refuses to start in a zone that gives other ticks, and the process can exit', async () => {
-  await start(BERLIN);
-  const { child, startup } = await start(TOKYO);
-  expect(startup).toMatch(CONFLICT);
-  expect(startup).toMatch(/Asia\/Tokyo.*Europe\/Berlin/);
-  expect(await child.exited).toEqual({ code: 0, signal: null });
-});
+const getStoredZone = async (): Promise<unknown> => {
+  const { text = '{}' } = await locker.backend.marks!.read(getJobFactsKey('report'));
+  return (JSON.parse(text) as { timeZone?: string }).timeZone;
+};
 
-it('refuses one of two instances that start at the same moment', async () => {
+it('starts two instances in different zones at the same moment, and warns in one', async () => {
   const instances = await Promise.all([start(BERLIN), start(TOKYO)]);
-  expect(instances.map(({ startup }) => startup).sort()).toEqual([expect.stringMatching(CONFLICT), 'started']);
+  expect(instances.map(({ startup }) => startup)).toEqual(['started', 'started']);
+
+  await pollUntil('a zone is stored', async () => (await getStoredZone()) !== undefined);
+  const other = instances[(await getStoredZone()) === BERLIN ? 1 : 0];
+  expect(await other.receive('warning')).toMatch(WARNING);
 });
 
-it('accepts another name of the zone, a changed expression, and ticks that do not differ', async () => {
-  const instances = await Promise.all([start('Asia/Kolkata'), start('Asia/Calcutta', { cron: '0 4 * * *' })]);
-  instances.push(await start('Asia/Colombo'), await start(TOKYO, { cron: '* * * * *' }));
-  expect(instances.map(({ startup }) => startup)).toEqual(['started', 'started', 'started', 'started']);
+it('does not warn about another name of the zone, or a zone with the same ticks', async () => {
+  await storeFacts({ timeZone: 'Asia/Kolkata' });
+
+  for (const zone of ['Asia/Calcutta', 'Asia/Colombo']) {
+    const { child, receive } = await start(zone, { cron: EVERY_SECOND });
+    await receive('ran');
+    expect(child.messages.filter(({ warning }) => warning)).toEqual([]);
+    await stopAll();
+  }
 });
 
-it('neither stores nor checks the zone of an instance that does not schedule the job', async () => {
-  const instances = [await start(TOKYO, { cronJobs: false }), await start(BERLIN)];
-  instances.push(await start(TOKYO, { options: { disabled: true } }));
-  expect(instances.map(({ startup }) => startup)).toEqual(['started', 'started', 'started']);
+it('does not store the zone of an instance that does not schedule the job', async () => {
+  await Promise.all([start(TOKYO, { cronJobs: false }), start(TOKYO, { options: { disabled: true } })]);
+  const { child, receive } = await start(BERLIN, { cron: EVERY_SECOND });
+  await receive('ran');
+
+  expect(child.messages.filter(({ warning }) => warning)).toEqual([]);
 });
 
 it('accepts `utcOffset`', async () => {
@@ -106,38 +116,27 @@ it('runs in a zone that has no name', async () => {
   expect(child.messages.filter(({ error }) => error)).toEqual([]);
 });
 
-it('only warns if `strict` allows it', async () => {
+it('still accepts `job-time-zone` in `strict.allow`', async () => {
   await storeFacts({ timeZone: BERLIN });
   const { receive } = await start(TOKYO, { cron: EVERY_SECOND, allow: ['job-time-zone'] });
-  expect(await receive('warning')).toBe('job-time-zone');
+  expect(await receive('warning')).toMatch(WARNING);
   await receive('ran');
 });
 
-it('leaves its ticks to others if it learns of another zone later', async () => {
-  const tokyo = await start(TOKYO, { cron: EVERY_SECOND });
-  await tokyo.receive('ran');
-  await storeFacts({ timeZone: BERLIN });
-  expect(await tokyo.receive('error')).toMatch(CONFLICT);
-
-  const before = await locker.jobStatus('report');
-  expect(await tokyo.receive('error')).toMatch(CONFLICT);
-  expect(await locker.jobStatus('report')).toMatchObject({ lastRun: before.lastRun, nextDue: before.nextDue });
-  await (await start(BERLIN, { cron: EVERY_SECOND })).receive('ran');
-});
-
 describe.each(['@Cron', 'scheduleJob()', 'lockCronJob()'])('a job of %s', (kind) => {
-  it('fails after all machines have moved, until one deployment has set `timeZone`', async () => {
+  it('runs after its only instance has restarted in another zone', async () => {
     const setup = { kind, cron: EVERY_SECOND };
     await (await start(BERLIN, setup)).receive('ran');
     await stopAll();
 
     const moved = await start(TOKYO, setup);
-    expect(kind === '@Cron' ? moved.startup : await moved.receive('error')).toMatch(CONFLICT);
-    expect(moved.child.messages.filter(({ ran }) => ran)).toEqual([]);
+    expect(moved.startup).toBe('started');
+    expect(await moved.receive('warning')).toMatch(WARNING);
+    await moved.receive('ran');
+    expect(moved.child.messages.filter(({ error }) => error)).toEqual([]);
     await stopAll();
 
-    await (await start(TOKYO, { ...setup, options: { timeZone: TOKYO } })).receive('ran');
-    await stopAll();
-    await (await start(TOKYO, setup)).receive('ran');
+    // Without `timeZone`, Berlin would skip the hours that have run in Tokyo.
+    await (await start(BERLIN, { ...setup, options: { timeZone: BERLIN } })).receive('ran');
   });
 });

@@ -56,7 +56,7 @@ export interface JobFacts {
   readonly idleResume?: { readonly at: number; readonly skip: boolean } | undefined;
   /** When the job was last resumed with `skip`. No run starts for a tick up to this time. */
   readonly skippedUntil?: number | undefined;
-  /** The machine's time zone, if the job's ticks depend on it. */
+  /** The machine's time zone, if the job's ticks depend on it (see `zone-change.ts`). */
   readonly timeZone?: string | undefined;
   /** The offsets of `timeZone` in January and July. */
   readonly zoneOffsets?: readonly number[] | undefined;

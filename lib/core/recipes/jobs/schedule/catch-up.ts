@@ -6,6 +6,7 @@ import type { JobRecordSnapshot } from '../records/job-record.repository.js';
 import { type JobRuntime, retryThrottled } from '../job-runtime.js';
 import { DEFAULT_CATCH_UP_MS, type Schedule } from './schedule.js';
 import { reportUnrunTicks } from './unrun-ticks.js';
+import { getZoneLagMs } from './zone-change.js';
 
 /** The timer of a running process fires slightly more than one interval after its last call, and must come first. */
 const TIMER_DRIFT_MS = 1_000;
@@ -40,9 +41,14 @@ export function getIntervalDelayMs({ record, now }: StartSnapshot, schedule: Sch
   return Math.max(0, lastStart + intervalMs + TIMER_DRIFT_MS - now);
 }
 
-/** Returns how long the tick has been due. Neither a pause nor the wait behind other jobs makes a tick older. */
-export function getAge({ facts: { pause }, now, throttledMs }: StartSnapshot, tick: number): number {
-  return pause && tick <= (pause.until ?? Infinity) ? pause.since - tick : now - throttledMs - tick;
+/**
+ * Returns how long the tick has been due. Neither a pause nor the wait behind other jobs makes a tick older. After a move to a
+ * zone that is ahead, the time counts from when the previous zone would have run the tick.
+ */
+export function getAge({ facts, now, throttledMs }: StartSnapshot, schedule: Schedule, tick: number): number {
+  const { pause } = facts;
+  const dueAt = tick + getZoneLagMs(facts, schedule, tick);
+  return pause && dueAt <= (pause.until ?? Infinity) ? pause.since - dueAt : now - throttledMs - dueAt;
 }
 
 /**
@@ -51,8 +57,9 @@ export function getAge({ facts: { pause }, now, throttledMs }: StartSnapshot, ti
  */
 export async function reportMissedTick(job: JobRuntime, snapshot: StartSnapshot, tick: number): Promise<void> {
   const { record } = snapshot;
+  const { schedule } = job.definition;
   const isBehindRun = record.run !== undefined || tick <= (record.last?.ended ?? -Infinity);
-  const isRecent = getAge(snapshot, tick) <= getDefaultCatchUpMs(job.definition.schedule);
+  const isRecent = getAge(snapshot, schedule, tick) <= getDefaultCatchUpMs(schedule);
   // Another process may be about to run such a tick. Otherwise, the next run reports it.
   if (isBehindRun || isRecent) return;
 
@@ -67,5 +74,9 @@ export async function reportMissedTick(job: JobRuntime, snapshot: StartSnapshot,
   };
 
   const claimed = await retryThrottled(job, () => job.facts.update(claim));
-  if (claimed?.facts.missedId === missedId) reportUnrunTicks(job, record, snapshot.now, previous);
+  if (claimed?.facts.missedId !== missedId) return;
+
+  // Ticks before `next` are not reported, and a zone that is behind has stored a later time for the same tick.
+  const next = record.next === undefined ? {} : { next: record.next - getZoneLagMs(previous, schedule, tick) };
+  reportUnrunTicks(job, { ...record, ...next }, snapshot.now, previous);
 }

@@ -16,7 +16,9 @@ import { sleep } from '../../../time/retry.js';
 import { hasUnsettledRun, type JobRecord } from '../records/job-record.js';
 import type { JobRecordSnapshot } from '../records/job-record.repository.js';
 import { type JobRuntime, retryThrottled } from '../job-runtime.js';
+import type { StartSnapshot } from './catch-up.js';
 import { getNextField, type Schedule } from './schedule.js';
+import { isInOtherZone } from './zone-change.js';
 
 const DAY_MS = 86_400_000;
 const MIN_CHECK_INTERVAL_MS = 1_000;
@@ -34,7 +36,10 @@ function isFromOtherSchedule({ record: { next, settled }, now }: JobRecordSnapsh
  * Returns the latest tick up to `at` if it only exists because the schedule has changed, and the job has already run on
  * that day under the previous schedule.
  */
-export function findMovedTick(snapshot: JobRecordSnapshot, schedule: Schedule, at: number): number | undefined {
+export function findMovedTick(snapshot: StartSnapshot, schedule: Schedule, at: number): number | undefined {
+  // The previous run can belong to another day in its own zone.
+  if (isInOtherZone(snapshot.facts, schedule)) return undefined;
+
   const { run, last, next } = snapshot.record;
   const previous = (run ?? last)?.tick;
   const tick = schedule.lastDue(Math.min(at, snapshot.now));

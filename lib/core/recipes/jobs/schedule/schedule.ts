@@ -25,6 +25,8 @@ export interface MachineZone {
   /** How far the zone is ahead of UTC in January and July, in ms, for a process that does not know its name. */
   readonly offsets: readonly number[];
   hasSameTicksIn(name: string, offsets: readonly number[]): boolean;
+  /** Returns how far another zone is ahead of UTC at the given time, in ms. */
+  getOffsetIn(name: string, offsets: readonly number[], at: number): number;
 }
 
 /** The default `catchUp` of a cron job. It covers a restart during which no process had the job's timer. */

@@ -18,7 +18,7 @@ interface PendingTick {
   readonly reject: (error: unknown) => void;
 }
 
-type DueTick = Pick<PendingTick, 'tick' | 'work' | 'runInContext'>;
+export type DueTick = Pick<PendingTick, 'tick' | 'work' | 'runInContext'>;
 
 /**
  * The ticks of one job that were triggered in this process, and that no process has finished yet, oldest first.
