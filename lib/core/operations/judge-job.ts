@@ -1,7 +1,7 @@
 /* Judges the health of a job, without I/O. The dashboard and the command line only display the result. */
 
 import type { JobRecordSnapshot } from '../recipes/jobs/records/job-record.repository.js';
-import type { JobStatus } from '../recipes/jobs/records/job.status.js';
+import { findPeriodMs, type JobStatus } from '../recipes/jobs/records/job.status.js';
 import { createJobState, type JobState, type JobStateCode } from './job-state.js';
 import type { LockInfo } from './lock-info.js';
 
@@ -23,8 +23,11 @@ export function judgeJob(evidence: JobEvidence): JobState[] {
   const { paused, nextDue, overdueMs, failingMs } = status;
   const run = findRun(evidence);
   const runCode = run && judgeRun(evidence, now - run.startedAt.getTime());
+  // A tick that was skipped or given up can still be stored as the next one.
   const isNextSettled = record.next !== undefined && record.next <= (record.settled ?? -Infinity);
-  const isOverdue = overdueMs > getAllowedDelayMs(evidence, isNextSettled);
+  const isDueTimeKnown = !isNextSettled || findPeriodMs(record, status) !== undefined;
+  // The timer of an interval fires up to one period after its tick.
+  const isOverdue = isDueTimeKnown && overdueMs > OVERDUE_AFTER_MS + (status.intervalMs ?? 0);
 
   // No run would ever end such a problem if the job has been removed from the code.
   const isAbandoned = (!run || runCode === 'interrupted') && (isOverdue || !nextDue);
@@ -79,14 +82,4 @@ function judgeRun({ record: { run, next = Infinity }, now, status, lock }: JobEv
   // A run that has just taken over has not delayed its job, and an interval's timer fires one period after the start.
   if (Math.min(status.overdueMs, ageMs - (status.intervalMs ?? 0)) > OVERDUE_AFTER_MS) return 'delaysNextRun';
   return run && run.attempt > 1 ? 'retrying' : 'running';
-}
-
-/**
- * The timer of an interval fires up to one period after its tick. A resumption with `skip` settles the stored next tick,
- * and only a process that has the schedule can replace it. The real one is at most one period away.
- */
-function getAllowedDelayMs({ record: { last, next = 0 }, status }: JobEvidence, isNextSettled: boolean): number {
-  const lastPeriodMs = last?.tick !== undefined && last.tick < next ? next - last.tick : Infinity;
-  const skippedMs = isNextSettled ? (status.intervalMs ?? lastPeriodMs) : 0;
-  return OVERDUE_AFTER_MS + (status.intervalMs ?? 0) + skippedMs;
 }

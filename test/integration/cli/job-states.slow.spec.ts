@@ -57,6 +57,10 @@ describe.each<[string, () => Promise<Server>]>([
     });
   });
 
+  it('does not count the skipped tick as overdue for an alert', async () => {
+    expect((await locker.jobStatus('skipped')).overdueMs).toBe(0);
+  });
+
   it('calls a job late only until a run ends in time', async () => {
     const getCodes = async () => (await locker.jobs({ prefix: 'caught' }))[0]?.states.map(({ code }) => code);
     expect(await getCodes()).toEqual(['late']);

@@ -133,9 +133,15 @@ export async function startTroubledJobs(lockers: Lockers, url: string): Promise<
     await overwriteRecord(web1, 'interrupted', createDueRecord({ run, next: new Date(NEXT_TICK) }));
 
     await overwriteRecord(web1, 'skipped', createDueRecord());
-    await web1.pauseJob('skipped', { reason: 'A migration' });
-    await web1.resumeJob('skipped', { skip: true });
-    await pollUntil('the skipped tick is 5 s old', async () => (await web1.jobStatus('skipped')).overdueMs > 5_000);
+    const operator = await open('operator');
+    await operator.pauseJob('skipped', { reason: 'A migration' });
+    await operator.resumeJob('skipped', { skip: true });
+    await operator.close();
+
+    // This moves the resumption back by half an hour.
+    const until = TICK + 1_800_000;
+    const pause = { since: TICK - 1_000, reason: 'A migration', until };
+    await overwriteRecord(web1, 'skipped#job-facts', JSON.stringify({ v: 1, pause, skippedUntil: until }));
   };
 
   await Promise.all([

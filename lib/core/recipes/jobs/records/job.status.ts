@@ -1,5 +1,5 @@
 import { addEnd, findOrigin, getActivePause, type JobFacts } from './job-facts.js';
-import type { EndedRun } from './job-record.js';
+import type { EndedRun, JobRecord } from './job-record.js';
 import type { JobRecordSnapshot } from './job-record.repository.js';
 
 /** When a job last ran and when it is next due. Any process that uses the same backend can read this status. */
@@ -75,13 +75,18 @@ export interface JobPause {
 }
 
 /** Combines the two values that the backend has for a job: its record, and its facts (see `job-facts.ts`). */
-export function toJobStatus({ record: { last, run, next }, now }: JobRecordSnapshot, stored: JobFacts): JobStatus {
+export function toJobStatus({ record, now }: JobRecordSnapshot, stored: JobFacts): JobStatus {
+  const { last, run, next } = record;
   // The facts are written after the record, so they may still lack the end of the last run.
   const facts = last ? addEnd(stored, last) : stored;
   const { lastError, failingSince = last?.ended ?? now } = facts;
   const pause = getActivePause(facts);
   // The ticks of a pause only become due when it ends.
-  const dueSince = Math.max(next ?? Infinity, facts.pause?.until ?? -Infinity);
+  const resumedAt = facts.pause?.until ?? -Infinity;
+  // Only a process that has the schedule can replace a skipped tick. The real next one is at most one period away.
+  const isNextSkipped = next !== undefined && next <= (facts.skippedUntil ?? -Infinity);
+  const skippedMs = isNextSkipped ? (findPeriodMs(record, facts) ?? 0) : 0;
+  const dueSince = Math.max(next ?? Infinity, resumedAt + skippedMs);
 
   const toRunStart = ({ tick, since }: { readonly tick?: number; readonly since: number }) => {
     const { instance, host, pid } = findOrigin(facts, since) ?? {};
@@ -100,6 +105,15 @@ export function toJobStatus({ record: { last, run, next }, now }: JobRecordSnaps
     paused: pause && { since: new Date(pause.since), reason: pause.reason },
     historyLostAt: toDate(facts.historyLostAt),
   };
+}
+
+/** Returns the job's interval, or else the time from its last tick to its next one. */
+export function findPeriodMs(
+  { last, next }: JobRecord,
+  { intervalMs }: Pick<JobFacts, 'intervalMs'>,
+): number | undefined {
+  if (intervalMs !== undefined || last?.tick === undefined || next === undefined) return intervalMs;
+  return next > last.tick ? next - last.tick : undefined;
 }
 
 function toDate(time: number | undefined): Date | undefined {
