@@ -2,6 +2,9 @@
  * Most database clients keep no transaction in the async context, so an application passes the transaction's object to the
  * code that needs it. This file recognizes such objects by their shape, without importing a client. publisher.ts looks
  * for them in the arguments of `emitAsync()`, to tell whether the event's publisher has a transaction open.
+ *
+ * Thousands of events can be searched at the same moment, and they may share thousands of rows. So the search is bounded,
+ * and it is breadth-first, because a transaction is usually beside the data, not inside it.
  */
 
 import { ignoreErrors } from '../../core/util/ignore-errors.js';
@@ -10,6 +13,15 @@ import { getTransaction } from './prisma/prisma.internals.js';
 
 /** Reaches the manager in `[{ context: { manager } }]`. */
 const MAX_DEPTH = 2;
+/** How many objects one search examines. */
+const MAX_OBJECTS = 128;
+/** Only the first items of an array are examined. */
+const MAX_ITEMS = 16;
+/** An object with more fields is taken to be a table of data, and its fields are not examined. */
+const MAX_FIELDS = 256;
+
+/** The objects that exceed {@link MAX_FIELDS}. Even counting their fields is too slow to repeat for each event. */
+const tables = new WeakSet<object>();
 
 /** The members through which the clients report an open transaction. */
 interface Candidate {
@@ -39,13 +51,23 @@ const IS_TRANSACTION: Readonly<Record<string, (value: Candidate) => boolean>> = 
 };
 
 /** Whether one of the values, or a field in them, is the object of an open transaction. */
-export function carriesTransaction(values: readonly unknown[], depth = MAX_DEPTH): boolean {
-  return values.some((value) => {
-    // The transaction of Knex is a function.
-    if (Object(value) !== value || ArrayBuffer.isView(value)) return false;
-    if (isTransaction(value as object)) return true;
-    return depth > 0 && carriesTransaction(ignoreErrors(() => listFields(value as object)) ?? [], depth - 1);
-  });
+export function carriesTransaction(values: readonly unknown[]): boolean {
+  const queue = values.filter(isCandidate).map((value) => ({ value, depth: 0 }));
+
+  for (const { value, depth } of queue.values().take(MAX_OBJECTS)) {
+    if (isTransaction(value)) return true;
+    if (depth === MAX_DEPTH || queue.length >= MAX_OBJECTS) continue;
+
+    const fields = ignoreErrors(() => listFields(value)) ?? [];
+    for (const field of fields.filter(isCandidate)) queue.push({ value: field, depth: depth + 1 });
+  }
+
+  return false;
+}
+
+function isCandidate(value: unknown): value is object {
+  // The transaction of Knex is a function.
+  return Object(value) === value && !ArrayBuffer.isView(value);
 }
 
 /** Some objects, such as the proxies of nestjs-cls, throw when they are probed. */
@@ -55,5 +77,15 @@ function isTransaction(value: Candidate): boolean {
 
 /** Calls no getter, which could load a lazy relation. */
 function listFields(value: object): unknown[] {
-  return Object.values(Object.getOwnPropertyDescriptors(value)).map((field): unknown => field.value);
+  return listFieldNames(value).map((name): unknown => Object.getOwnPropertyDescriptor(value, name)?.value);
+}
+
+function listFieldNames(value: object): PropertyKey[] {
+  if (Array.isArray(value)) return value.keys().take(MAX_ITEMS).toArray();
+  if (tables.has(value)) return [];
+
+  const names = Object.getOwnPropertyNames(value);
+  if (names.length <= MAX_FIELDS) return names;
+  tables.add(value);
+  return [];
 }

@@ -1,0 +1,68 @@
+// The transaction here is an imitation. Those of real clients are in fencing/clients/event-publishers.slow.spec.ts.
+import { carriesTransaction } from '../../../lib/fencing/clients/transaction-objects.js';
+
+const manager = { queryRunner: { isTransactionActive: true } };
+const createList = <Item>(length: number, create: (id: number) => Item): Item[] =>
+  Array.from({ length }, (_, id) => create(id));
+const toRecord = (values: unknown[]): object =>
+  Object.fromEntries(values.map((value, id) => [`id${String(id)}`, value]));
+
+describe('carriesTransaction()', () => {
+  const rows = createList(4_000, (id) => ({ id }));
+  const wideRow = toRecord(createList(200, String));
+
+  it.each<[string, unknown[]]>([
+    ['an argument after many rows', [rows, manager]],
+    ['a field after many rows', [{ rows, manager }]],
+    ['a field of a later argument', [rows, toRecord(rows), { manager }]],
+    ['a nested field after many rows', [{ rows, byId: toRecord(rows), context: { manager } }]],
+    ['a field after 200 columns', [{ ...wideRow, manager }]],
+    ['a field after 100 objects', [{ ...toRecord(rows.slice(0, 100)), manager }]],
+    ['a field of every row', [rows.map((row) => ({ row, manager }))]],
+    ['an item of a tuple', [[rows, 'sold', manager]]],
+  ])('finds %s', (_title, args) => {
+    expect(carriesTransaction(args)).toBe(true);
+  });
+
+  it.each<[string, (createRow: () => object) => unknown[]]>([
+    ['an array', (createRow) => [{ rows: createList(4_000, createRow) }]],
+    ['a record', (createRow) => [{ rows: toRecord(createList(4_000, createRow)) }]],
+    ['nested records', (createRow) => [toRecord(createList(40, () => toRecord(createList(100, createRow))))]],
+    ['the arguments', (createRow) => createList(4_000, createRow)],
+  ])('examines few of the 4,000 rows in %s', (_title, createArgs) => {
+    const examined = new Set<object>();
+    const createRow = (): object => new Proxy({}, { get: (row) => void examined.add(row) });
+
+    expect(carriesTransaction(createArgs(createRow))).toBe(false);
+    expect(examined.size).toBeLessThanOrEqual(128);
+  });
+
+  it.each([
+    ['an array', rows],
+    ['a record', toRecord(rows)],
+  ])('does not list the rows of %s for each event that shares it', (_title, target) => {
+    let listings = 0;
+    const shared = new Proxy(target, {
+      ownKeys() {
+        listings++;
+        return Reflect.ownKeys(target);
+      },
+    });
+
+    for (let id = 0; id < 10; id++) carriesTransaction([{ id, shared }]);
+
+    expect(listings).toBeLessThanOrEqual(1);
+  });
+
+  it('calls no getter, and tolerates an object that throws', () => {
+    const { proxy, revoke } = Proxy.revocable({}, {});
+    revoke();
+    const entity = {
+      get relation() {
+        return manager;
+      },
+    };
+
+    expect([carriesTransaction([entity, proxy]), carriesTransaction([proxy, { manager }])]).toEqual([false, true]);
+  });
+});
