@@ -3,7 +3,9 @@ import { jest } from '@jest/globals';
 import { type INestApplicationContext, Injectable, Logger, Scope } from '@nestjs/common';
 import { EventEmitter2, EventEmitterModule, OnEvent } from '@nestjs/event-emitter';
 import { from, lastValueFrom, timeout } from 'rxjs';
-import { LockBackendError, Locked, type LockModuleOptions, LockService, memory } from 'nestjs-locked';
+import { LockBackendError, Locked, Locker, type LockModuleOptions, LockService, memory } from 'nestjs-locked';
+import { DEFAULT_BACKEND } from '../../../lib/nest/metadata/default-backend.js';
+import { getLocker } from '../../../lib/nest/service/lock.service.js';
 import { captureWarnings } from '../../support/capture-warnings.js';
 import { boot, getResultOrCode } from '../../support/nest/application.js';
 
@@ -123,6 +125,10 @@ function watch(work: () => unknown): { outcome: unknown } {
 
 const publish = (name: string, sale: Sale) => watch(() => events.emitAsync(name, sale));
 
+/** Publishes under a lease, which the holder of the listener's key might need. */
+const publishAsHolder = (name: string, sale: Sale) =>
+  watch(() => locks.using(`publisher:${String(sale.id)}`, () => events.emitAsync(name, sale)));
+
 /** Holds the key, and returns a function that releases it and lets the listeners run. */
 async function hold(key: string): Promise<() => Promise<unknown>> {
   const lease = await locks.acquire(key);
@@ -142,15 +148,15 @@ afterEach(async () => {
   jest.useRealTimers().restoreAllMocks();
 });
 
-describe('an awaited emitAsync() whose key is stuck', () => {
+describe('a holder that awaits emitAsync() while the key of the listener is stuck', () => {
   it.each(['sold', 'scoped'])('goes on after 15 s with a warning, and %s is still handled in order', async (name) => {
     await start();
     const release = await hold('stock');
 
-    const first = publish(name, { id: 1 });
+    const first = publishAsHolder(name, { id: 1 });
     await advance(14_900);
     expect(first.outcome).toBe('pending');
-    const second = publish(name, { id: 2 });
+    const second = publishAsHolder(name, { id: 2 });
     await advance(200);
     expect([first.outcome, second.outcome, handled]).toEqual([[undefined], 'pending', []]);
 
@@ -163,7 +169,7 @@ describe('an awaited emitAsync() whose key is stuck', () => {
     await start();
     const release = await hold('stock');
 
-    publish('sold', { id: 1, fails: true });
+    publishAsHolder('sold', { id: 1, fails: true });
     await advance(15_100);
     await release();
 
@@ -174,7 +180,7 @@ describe('an awaited emitAsync() whose key is stuck', () => {
     await start();
     const releases = [await hold('stock'), await hold('truck')];
 
-    const shipping = publish('shipped', { id: 1 });
+    const shipping = publishAsHolder('shipped', { id: 1 });
     events.emit('sold', { id: 2 });
     await advance(15_500);
     for (const release of releases) await release();
@@ -187,7 +193,8 @@ describe('an awaited emitAsync() whose key is stuck', () => {
     await start();
     const release = await hold('stock');
 
-    const all = watch(() => Promise.all([1, 2, 3].map((id) => events.emitAsync('reserved', { id }))));
+    const publishAll = () => Promise.all([1, 2, 3].map((id) => events.emitAsync('reserved', { id })));
+    const all = watch(() => locks.using('publisher', publishAll));
     await advance(15_500);
     await release();
 
@@ -201,7 +208,7 @@ describe('an awaited emitAsync() whose key is stuck', () => {
     await start(options);
     const release = await hold('stock');
 
-    const selling = publish(name, { id: 1 });
+    const selling = publishAsHolder(name, { id: 1 });
     await advance(waitMs - 100);
     expect(selling.outcome).toBe('pending');
     await advance(200);
@@ -213,8 +220,8 @@ describe('an awaited emitAsync() whose key is stuck', () => {
     await start();
     const release = await hold('stock');
 
-    const selling = publish('patient', { id: 1 });
-    await advance(40_000);
+    const selling = publishAsHolder('patient', { id: 1 });
+    await advance(50_000);
     await release();
 
     expect([selling.outcome, logs]).toEqual([[1], []]);
@@ -224,7 +231,7 @@ describe('an awaited emitAsync() whose key is stuck', () => {
     await start();
     const release = await hold('stock');
 
-    const auditing = publish('audited', { id: 1 });
+    const auditing = publishAsHolder('audited', { id: 1 });
     await advance(20_100);
     await release();
 
@@ -235,7 +242,7 @@ describe('an awaited emitAsync() whose key is stuck', () => {
     await start();
     const release = await hold('order:1');
 
-    const ordering = publish('ordered', { id: 1 });
+    const ordering = publishAsHolder('ordered', { id: 1 });
     const traffic = setInterval(() => void locks.using('stock', () => sleep(450)), 450);
     await advance(15_100);
     clearInterval(traffic);
@@ -248,7 +255,7 @@ describe('an awaited emitAsync() whose key is stuck', () => {
     await start();
     const release = await hold('order:1');
 
-    const ordering = publish('ordered', { id: 1 });
+    const ordering = publishAsHolder('ordered', { id: 1 });
     const traffic = setInterval(() => events.emit('sold', { id: 2 }), 500);
     await advance(15_100);
     clearInterval(traffic);
@@ -256,6 +263,114 @@ describe('an awaited emitAsync() whose key is stuck', () => {
     expect([ordering.outcome, handled.length]).toEqual([[undefined], 30]);
     await release();
   });
+});
+
+describe('a publisher without a lease or a transaction', () => {
+  it.each(['sold', 'scoped', 'reserved', 'ordered'])('gets the results of %s behind a slow holder', async (name) => {
+    await start();
+
+    void locks.using('stock', () => sleep(18_000));
+    const publishers = [publish(name, { id: 1 }), publish(name, { id: 2 })];
+    await advance(17_900);
+    expect(publishers).toEqual([{ outcome: 'pending' }, { outcome: 'pending' }]);
+    await advance(1_200);
+
+    expect([publishers, handled, logs]).toEqual([[{ outcome: [1] }, { outcome: [2] }], [1, 2], []]);
+  });
+
+  it('gets the result behind a slow holder in another process, which a second Locker imitates', async () => {
+    const backend = memory();
+    await start({ backend });
+    const other = new Locker(backend, { heartbeat: false });
+
+    void other.using('stock', () => sleep(40_000));
+    const selling = publish('sold', { id: 1 });
+    await advance(41_000);
+
+    expect([selling.outcome, logs]).toEqual([[1], []]);
+  });
+
+  it.each<[string, (emit: () => void) => unknown]>([
+    ['has released its lease', (emit) => locks.using('publisher', () => void setTimeout(emit, 50))],
+    [
+      'is a listener that a holder does not wait for',
+      (emit) => {
+        events.once('relayed', emit);
+        return locks.using('stock', () => Promise.all([events.emit('relayed'), sleep(18_000)]));
+      },
+    ],
+  ])('gets the result if it %s', async (_title, run) => {
+    await start();
+    let selling = { outcome: 'not published' as unknown };
+
+    void locks.using('order:1', () => sleep(18_000));
+    run(() => (selling = publish('ordered', { id: 1 })));
+    await advance(20_000);
+
+    expect(selling.outcome).toEqual([1]);
+  });
+
+  it.each([
+    ['sold', {}, 45_000, [undefined], [1]],
+    ['reserved', {}, 45_000, 'LOCK_TIMEOUT', []],
+    ['sold', { wait: '20s' }, 45_000, [undefined], [1]],
+    ['sold', { wait: '1m' }, 60_000, [undefined], [1]],
+  ] as const)('stops waiting for %s with the options %j after %i ms', async (name, options, waitMs, outcome, ids) => {
+    await start(options);
+    const release = await hold('stock');
+
+    const selling = publish(name, { id: 1 });
+    await advance(waitMs - 100);
+    expect([selling.outcome, logs]).toEqual(['pending', []]);
+    await advance(400);
+    expect(selling.outcome).toEqual(outcome);
+    await release();
+
+    expect(handled).toEqual(ids);
+    expect(logs).toContainEqual(expect.stringContaining(`within ${String(waitMs)} ms`));
+  });
+
+  it.each([1_000, 20_000])('waits only for a `shutdown.wait` of %i ms during the shutdown', async (wait) => {
+    await start();
+    const release = await hold('stock');
+
+    const selling = publish('sold', { id: 1 });
+    await advance(20_500);
+    getLocker(locks, DEFAULT_BACKEND, 'this spec')?.quiesce(wait);
+    await advance(wait);
+    expect(selling.outcome).toBe('pending');
+    await advance(600);
+
+    expect(selling.outcome).toEqual([undefined]);
+    await release();
+  });
+
+  it('stops waiting after 15 s in an outage', async () => {
+    const backend = memory();
+    const outage = new LockBackendError('down', { outcome: 'not-applied' });
+    const acquire = jest.spyOn(backend, 'acquire').mockRejectedValue(outage);
+    await start({ backend });
+
+    const selling = publish('sold', { id: 1 });
+    await advance(15_100);
+    expect(selling.outcome).toEqual([undefined]);
+    acquire.mockRestore();
+    await advance(2_000);
+
+    expect(handled).toEqual([1]);
+  });
+});
+
+it('rejects after 15 s in a transaction, which the object in a large payload imitates', async () => {
+  await start();
+  const release = await hold('stock');
+  const rows = Array.from({ length: 4_000 }, (_, id) => ({ id }));
+
+  const selling = watch(() => events.emitAsync('sold', { id: 1, rows, runner: { isTransactionActive: true } }));
+  await advance(15_500);
+  await release();
+
+  expect([selling.outcome, handled]).toEqual(['LOCK_TIMEOUT', []]);
 });
 
 describe('a publisher that does not await emitAsync()', () => {
@@ -269,7 +384,7 @@ describe('a publisher that does not await emitAsync()', () => {
 
     emit('sold');
     emit('reserved');
-    await advance(40_000);
+    await advance(100_000);
     await release();
 
     expect(handled).toEqual([1, 1]);
@@ -280,7 +395,7 @@ describe('a publisher that does not await emitAsync()', () => {
     const release = await hold('stock');
 
     void (async (): Promise<unknown> => await events.emitAsync('sold', { id: 1 }))();
-    await advance(20_000);
+    await advance(50_000);
     await release();
 
     expect(handled).toEqual([1]);
@@ -336,7 +451,7 @@ describe('backpressure', () => {
     const ids = [1, 2, 3, 4, 5, 6];
 
     for (const id of ids.slice(0, -1)) events.emit(name, { id, workMs: 10_000 });
-    const last = publish(name, { id: 6 });
+    const last = publishAsHolder(name, { id: 6 });
     await advance(49_000);
     expect(last.outcome).toBe('pending');
     await advance(2_000);
@@ -349,7 +464,7 @@ describe('backpressure', () => {
     await start();
 
     for (const id of [1, 2, 3]) void locks.using('stock', () => handle({ id, workMs: 6_000 }));
-    const selling = publish('reserved', { id: 4 });
+    const selling = publishAsHolder('reserved', { id: 4 });
     await advance(18_100);
 
     expect([selling.outcome, handled, logs]).toEqual([[4], [1, 2, 3, 4], []]);
@@ -358,7 +473,7 @@ describe('backpressure', () => {
   it('lasts while a listener runs', async () => {
     await start();
 
-    const selling = publish('reserved', { id: 1, workMs: 20_000 });
+    const selling = publishAsHolder('reserved', { id: 1, workMs: 20_000 });
     await advance(20_100);
 
     expect([selling.outcome, logs]).toEqual([[1], []]);
