@@ -6,7 +6,7 @@ import { JOB_REVISION_KEY } from '../../../lib/core/operations/record-keys.js';
 import { FakeClock } from '../../../lib/testing/fakes/fake-clock.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
 import { FaultyBackend } from '../../support/core/faulty-backend.js';
-import type { Version } from './fleet/fleet.js';
+import { DIRECTIONS, type Version } from './fleet/fleet.js';
 import { useReleaseLoader } from './fleet/load-package.js';
 
 // Both versions notice the other copy of the package in this process.
@@ -26,8 +26,16 @@ beforeEach(() => {
   runs = 0;
 });
 
+const loadCore = async (version: Version) => (version === 'present' ? present : await load('core'));
+
+/** Returns the Locker of a process that does not have the job. */
+async function startOperator(version: Version): Promise<present.Locker> {
+  const core = await loadCore(version);
+  return new core.Locker(backend, { clock, heartbeat: false });
+}
+
 async function startProcess(version: Version) {
-  const core = version === 'present' ? present : await load('core');
+  const core = await loadCore(version);
   // The wrapper imitates a server, whose data can be lost.
   const locker = new core.Locker(new FaultyBackend(clock, backend), { clock, heartbeat: false });
   const job = locker.job('job', core.every(HOUR));
@@ -40,39 +48,75 @@ async function startProcess(version: Version) {
   return { locker, tick };
 }
 
-async function loseData(): Promise<void> {
-  for (const key of ['job', getJobFactsKey('job'), JOB_REVISION_KEY]) {
+async function loseData(keys = ['job', getJobFactsKey('job'), JOB_REVISION_KEY]): Promise<void> {
+  for (const key of keys) {
     await backend.marks.replace(key, (await backend.marks.read(key)).text, 'gone', 0);
   }
 }
 
-it('a released process skips the tick of a pause that the present version has ended with `skip`', async () => {
-  const released = await startProcess('released');
-  const operator = new present.Locker(backend, { clock, heartbeat: false });
-  await operator.pauseJob('job', REASON);
-  await released.tick();
-  await operator.resumeJob('job', { skip: true });
-  await clock.advance(10_000);
-  expect(runs).toBe(0);
+describe.each(DIRECTIONS)('a %s process beside a %s operator', (first, second) => {
+  it('skips the tick of a pause that the operator has ended with `skip`', async () => {
+    const [{ tick }, operator] = [await startProcess(first), await startOperator(second)];
+    await operator.pauseJob('job', REASON);
+    await tick();
+    await operator.resumeJob('job', { skip: true });
+    await clock.advance(10_000);
+    expect(runs).toBe(0);
+    expect(await operator.jobStatus('job')).toMatchObject({ paused: undefined, overdueMs: 0 });
 
-  await released.tick();
-  expect(runs).toBe(1);
-});
+    await tick();
+    expect(runs).toBe(1);
+  });
 
-it('a released process obeys a restored pause, and can end it for good', async () => {
-  const [released, { locker }] = [await startProcess('released'), await startProcess('present')];
-  await locker.pauseJob('job', REASON);
-  await loseData();
-  await released.tick();
-  expect(runs).toBe(0);
-  expect(await released.locker.jobStatus('job')).toMatchObject({ paused: REASON, nextDue: expect.any(Date) });
+  it('does not catch up a tick that was skipped before it started', async () => {
+    const [{ locker }, operator] = [await startProcess(first), await startOperator(second)];
+    await locker.close();
+    await operator.pauseJob('job', REASON);
+    await clock.advance(1.5 * HOUR);
+    await operator.resumeJob('job', { skip: true });
+    await startProcess(first);
 
-  await released.locker.resumeJob('job');
-  await clock.advance(60_000);
-  expect(runs).toBe(1);
-  expect((await locker.jobStatus('job')).historyLostAt).toBeInstanceOf(Date);
+    expect(runs).toBe(0);
+    expect(await operator.jobStatus('job')).toMatchObject({ overdueMs: 0 });
+  });
 
-  await loseData();
-  await released.tick();
-  expect(runs).toBe(2);
+  it('keeps a pause that the operator has not seen', async () => {
+    const [{ locker }, operator] = [await startProcess(first), await startOperator(second)];
+    await locker.pauseJob('job', REASON);
+    const { paused: earlier } = await operator.jobStatus('job');
+    await locker.resumeJob('job');
+    await locker.pauseJob('job', REASON);
+    const { paused: current } = await operator.jobStatus('job');
+
+    expect(await operator.resumeJob('job', { pause: earlier })).toBe(false);
+    expect(await operator.resumeJob('job', { pause: current })).toBe(true);
+  });
+
+  it('restores its lost pause by the next tick, until the operator ends it', async () => {
+    const [{ locker, tick }, operator] = [await startProcess(first), await startOperator(second)];
+    await locker.pauseJob('job', REASON);
+    await loseData();
+    await tick();
+    expect(runs).toBe(0);
+    expect(await operator.jobStatus('job')).toMatchObject({ paused: REASON });
+
+    await operator.resumeJob('job');
+    await clock.advance(60_000);
+    expect(runs).toBe(1);
+
+    await loseData();
+    await tick();
+    expect(runs).toBe(2);
+  });
+
+  it('does not restore a lost pause that the operator has ended meanwhile', async () => {
+    const [{ locker, tick }, operator] = [await startProcess(first), await startOperator(second)];
+    await locker.pauseJob('job', REASON);
+    await loseData([getJobFactsKey('job')]);
+    expect(await operator.resumeJob('job')).toBe(false);
+    await tick();
+
+    expect(runs).toBe(1);
+    expect(await operator.jobStatus('job')).toMatchObject({ paused: undefined });
+  });
 });

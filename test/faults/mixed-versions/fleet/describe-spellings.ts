@@ -21,19 +21,17 @@ function expectNoLostUpdate({ sections, counter, starved }: Contention): void {
 export function describeSpellings(fleet: Fleet): void {
   describe('an ID in both spellings', () => {
     it(
-      'loses no update beside the last release, which refuses the upper-case one',
+      'loses no update if both versions get both spellings',
       async () => {
         const { lower, upper } = spell('account');
-        await expect(fleet.of('released')[0].call('isAvailable', upper, {})).rejects.toThrow('key-spelling');
-
-        const callers = { released: [createWriter(lower)], present: [createWriter(upper), createWriter(lower)] };
-        expectNoLostUpdate(await contend(fleet, lower, callers));
+        const writers = [createWriter(upper), createWriter(lower)];
+        expectNoLostUpdate(await contend(fleet, lower, { released: writers, present: writers }));
       },
       TIMEOUT_MS,
     );
 
     it(
-      'loses no update beside processes that allow key-spelling and lock both spellings, as the upgrade step says',
+      'loses no update beside processes that allow key-spelling and lock both spellings, as the manual says',
       async () => {
         const { lower, upper } = spell('wallet');
         const callers = {
@@ -55,10 +53,27 @@ export function describeSpellings(fleet: Fleet): void {
       },
     );
 
-    it.each(DIRECTIONS)('runs a task once if a %s and a %s process start it in upper case', async (first, second) => {
-      const { upper } = spell(`receipt-${first}`);
-      const results = await Promise.all([first, second].map((version) => fleet.of(version)[0].call('once', upper, {})));
-      expect(results.filter(Boolean)).toHaveLength(1);
-    });
+    it.each(DIRECTIONS)(
+      'runs a task once for upper case in a %s and lower case in a %s process',
+      async (first, second) => {
+        const { lower, upper } = spell(`receipt-${first}`);
+        const [[one], [other]] = [fleet.of(first), fleet.of(second)];
+        const results = await Promise.all([one.call('once', upper, {}), other.call('once', lower, {})]);
+        expect(results.filter(Boolean)).toHaveLength(1);
+      },
+    );
+
+    it.each(DIRECTIONS)(
+      'runs a task once in a %s process and a %s one that allows key-spelling',
+      async (first, second) => {
+        const { upper } = spell(`invoice-${first}`);
+        const [[one], [other]] = [fleet.of(first), fleet.of(second)];
+        const results = await Promise.all([
+          one.call('once', upper, {}),
+          other.call('once', upper, { keepsSpelling: true }),
+        ]);
+        expect(results.filter(Boolean)).toHaveLength(1);
+      },
+    );
   });
 }

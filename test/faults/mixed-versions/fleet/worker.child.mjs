@@ -66,8 +66,9 @@ const commands = {
     isContending = false;
   },
 
-  async once(key, { fail }) {
-    const result = await locks.once(key, async () => {
+  async once(key, { fail, keepsSpelling }) {
+    const locker = keepsSpelling ? exactLocks : locks;
+    const result = await locker.once(key, async () => {
       if (fail) throw new Error('The task failed.');
       await sleep(2);
       return true;

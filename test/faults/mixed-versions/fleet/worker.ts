@@ -64,7 +64,7 @@ interface Commands {
   contend(key: string, callers: readonly Caller[], files: { log: string; counter: string }): undefined;
   stopContending(): undefined;
   /** Returns whether this worker ran the task. */
-  once(key: string, options: { fail?: boolean }): boolean;
+  once(key: string, options: { fail?: boolean; keepsSpelling?: boolean }): boolean;
   /**
    * Fires the job's timer, and returns the ticks that this worker ran. With `pause`, the run lasts until `resumeTick`.
    */

@@ -1,12 +1,22 @@
 // Work that one instance does for all: scheduled jobs, leaders, one-time tasks and cache loads.
-import { deepEqual, equal, ok } from 'node:assert/strict';
+import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { Injectable } from '@nestjs/common';
 import { Interval, ScheduleModule } from '@nestjs/schedule';
 import { CronJob } from 'cron';
-import { currentLease, currentTick, formatKey, Leader, type Lease, Locked, LockService } from 'nestjs-locked';
+import {
+  currentLease,
+  currentTick,
+  formatKey,
+  Leader,
+  type Lease,
+  Locked,
+  LockKeyError,
+  LockService,
+} from 'nestjs-locked';
 import { poll, POSTGRES_URL, startApp, untilAborted } from './support.js';
 
 const INTERVAL_MS = 500;
+const USER_ID = '507f1f77bcf86cd799439011';
 const ticks: number[] = [];
 
 @Injectable()
@@ -73,7 +83,14 @@ async function useRunTimeJobs(locks: LockService, other: LockService): Promise<v
   await poll('the job in the list', async () => (await other.jobs()).find(({ key }) => key === 'jobs:nightly'));
 
   await other.pauseJob('nightly', { reason: 'The bank is down' });
-  equal((await locks.jobStatus('nightly')).paused?.reason, 'The bank is down');
+  const { paused, historyLostAt } = await locks.jobStatus('nightly');
+  deepEqual([paused?.reason, historyLostAt], ['The bank is down', undefined]);
+  await other.resumeJob('nightly', { pause: paused, skip: true });
+  equal((await locks.jobStatus('nightly')).paused, undefined);
+
+  await other.pauseJob('nightly', { reason: 'A migration' });
+  await other.resumeJob('nightly', { pause: paused });
+  equal((await locks.jobStatus('nightly')).paused?.reason, 'A migration');
   await other.resumeJob('nightly');
   equal((await locks.jobStatus('nightly')).paused, undefined);
 
@@ -98,6 +115,10 @@ async function useLeaders(locks: LockService, other: LockService): Promise<void>
 async function useOnce(locks: LockService, other: LockService): Promise<void> {
   equal(await locks.once('seed', { keep: '30d' }, () => 'seeded'), 'seeded');
   equal(await other.once('seed', () => 'seeded again'), undefined);
+
+  equal(await locks.once(`welcome:${USER_ID.toUpperCase()}`, () => 'sent'), 'sent');
+  equal(await other.once(`welcome:${USER_ID}`, () => 'sent again'), undefined);
+  await rejects(async () => locks.once('welcome:<id>', () => 'sent'), LockKeyError);
 }
 
 async function useRefresh(locks: LockService, other: LockService): Promise<void> {

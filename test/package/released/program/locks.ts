@@ -26,6 +26,7 @@ export async function useLocks(): Promise<void> {
   await useCallback(locks);
   await useManualRelease(locks, other);
   await useSeveralKeys(locks);
+  await useUpperCaseIds(locks, other);
   await useNestedCalls(locks);
   await useSharedLocks(locks, other);
   await useOnBusy(locks, other);
@@ -75,6 +76,15 @@ async function useSeveralKeys(locks: Locker): Promise<void> {
   const nest = (outer: string, inner: string) => locks.using(outer, () => locks.using(inner, work));
   await nest('a', 'b');
   await rejects(nest('b', 'a'), LockUsageError);
+}
+
+async function useUpperCaseIds(locks: Locker, other: Locker): Promise<void> {
+  const [upper, lower] = ['order:507F1F77BCF86CD799439011', 'order:507f1f77bcf86cd799439011'];
+
+  await locks.using(upper, async (lease) => {
+    deepEqual([lease.key, currentLease(upper).key], [lower, lower]);
+    equal(await detached(() => other.tryAcquire(lower)), undefined);
+  });
 }
 
 async function useNestedCalls(locks: Locker): Promise<void> {

@@ -3,7 +3,7 @@ import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { join } from 'node:path';
 import { Injectable } from '@nestjs/common';
 import { TypeOrmModule } from '@nestjs/typeorm';
-import { Locked, Locker, LockService } from 'nestjs-locked';
+import { detached, Locked, Locker, LockService, LockUsageError } from 'nestjs-locked';
 import {
   CreateFences1767225600001,
   CreateLocks1767225600000,
@@ -18,7 +18,7 @@ import {
   plainTransaction,
   typeorm,
 } from 'nestjs-locked/typeorm';
-import { DataSource, type DataSourceOptions, EntitySchema, type Repository } from 'typeorm';
+import { DataSource, type DataSourceOptions, type EntityManager, EntitySchema, type Repository } from 'typeorm';
 import { FOLDER, MEMORY_URL, POSTGRES_URL, startApp } from './support.js';
 
 interface Item {
@@ -40,7 +40,7 @@ const ITEM = new EntitySchema<Item>({
 class Stock {
   readonly items: Repository<Item>;
 
-  constructor(dataSource: DataSource) {
+  constructor(private readonly dataSource: DataSource) {
     this.items = dataSource.getRepository(ITEM);
   }
 
@@ -48,6 +48,23 @@ class Stock {
   async add(id: number, isValid: boolean): Promise<void> {
     await this.save(id, isValid);
     await currentTransaction().increment(ITEM, { id }, 'stock', 1);
+  }
+
+  @Locked('typeorm-item:<id>', { transaction: true })
+  async refuse(id: number): Promise<void> {
+    await detached(() => this.dataSource.transaction((tx) => tx.insert(ITEM, { id, stock: 0 })));
+    throw new Error('Not valid.');
+  }
+
+  @Locked('typeorm-item:<id>', { transaction: true })
+  async takeSessionLock(id: number): Promise<void> {
+    await this.dataSource.query('SELECT pg_advisory_lock($1)', [id]);
+  }
+
+  @Locked('typeorm-item:<id>')
+  async restock(id: number, manager: EntityManager): Promise<void> {
+    const { stock } = await manager.findOneByOrFail(ITEM, { id });
+    await manager.update(ITEM, { id }, { stock: stock + 1 });
   }
 
   async save(id: number, isValid: boolean): Promise<void> {
@@ -88,12 +105,21 @@ async function useTransactions(): Promise<void> {
   await rejects(save(4, false), /Not valid/);
 
   await locks.using('restock', (lease) => fencedUpdate(dataSource.manager, ITEM, lease, { id: 3 }, { stock: 100 }));
+
+  await rejects(stock.refuse(5), /Not valid/);
+  await rejects(stock.takeSessionLock(1), LockUsageError);
+  await rejects(
+    dataSource.transaction((manager) => stock.restock(1, manager)),
+    LockUsageError,
+  );
+
   const items = await plainTransaction(dataSource, (manager) => manager.find(ITEM, { order: { id: 'ASC' } }));
   deepEqual(
     items.map((item) => [item.id, item.stock]),
     [
       [1, 1],
       [3, 100],
+      [5, 0],
     ],
   );
   await app.close();
