@@ -20,7 +20,7 @@ beforeEach(() => {
   ({ locker } = fixture);
 });
 
-/** Its `once()` knows only the given spelling, and so also imitates version 2.0.0. */
+/** Its `once()` knows only the given spelling. */
 function createExactLocker(): Locker {
   allowWarnings(/^NESTJS_LOCKED_KEY /);
   return fixture.createLocker({ strict: { allow: ['key-spelling'] } });

@@ -1,8 +1,7 @@
 /*
  * How a revoke command is stored in a slot, which is the record of the holder's heartbeat. Pages are the extra records
- * of a heartbeat that is too large for its slot. A record without pages has the command in the holder's entry, which is
- * where version 2.0.0 looks for it. A record with pages has a list of commands, because the slot may not list the
- * holder.
+ * of a heartbeat that is too large for its slot. A record without pages has the command in the holder's entry. A record
+ * with pages has a list of commands, because the slot may not list the holder. Other processes write both forms.
  */
 
 import { toAsciiJson } from '../../util/record-text.js';

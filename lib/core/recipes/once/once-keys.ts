@@ -1,9 +1,9 @@
 /*
  * The keys of a `once()` task whose key has a UUID or an ObjectId.
  *
- * The task runs under the lower-case key, so it runs once for all spellings. A process of version 2.0.0, or one that allows
- * `key-spelling`, knows only the spelling that it is given. So the task is locked and recorded under that spelling too, and
- * the records that such a process has stored count.
+ * The task runs under the lower-case key, so it runs once for all spellings. A process that allows `key-spelling`
+ * knows only the spelling that it is given. So the task is locked and recorded under that spelling too, and the records
+ * that such a process has stored count.
  */
 
 import { getSharingOption } from '../../backend/sharing-option.js';

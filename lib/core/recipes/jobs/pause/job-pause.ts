@@ -7,7 +7,6 @@ import { getActivePause, getLastResumeTime, type JobFacts, type Pause } from '..
 import type { JobPause } from '../records/job.status.js';
 import type { JobKeeper } from '../recovery/job-keeper.js';
 import { JobRecordRepository } from '../records/job-record.repository.js';
-import { settleSkippedTicks } from './skipped-ticks.js';
 
 /**
  * Stores the pause in the job's facts (see `job-facts.ts`).
@@ -41,7 +40,6 @@ export async function pauseJob(
  * @returns whether this call has ended a pause
  */
 export async function resumeJob(
-  context: LockerContext,
   keeper: JobKeeper,
   key: string,
   resumption: Resumption,
@@ -50,12 +48,11 @@ export async function resumeJob(
   const repository = keeper.getFacts(key);
   if (!getActivePause((await repository.refresh()).facts)) await assertKnown();
 
-  const { previous, facts } = await repository.update((stored, now) => addResumption(stored, resumption, now));
+  const { previous } = await repository.update((stored, now) => addResumption(stored, resumption, now));
   const hasEndedPause = findPauseToEnd(previous, resumption.seen) !== undefined;
   if (!hasEndedPause) return false;
 
   await keeper.announce(key, repository);
-  if (resumption.skip) await settleSkippedTicks(new JobRecordRepository(context, key), facts);
   return true;
 }
 

@@ -2,9 +2,8 @@
  * `resumeJob({ skip: true })` stores its time as `skippedUntil` in the job's facts (see `job-facts.ts`). No run starts
  * for a tick up to that time.
  *
- * This file settles those ticks in the job record too. If the record has no run in progress, that happens at once. A
- * write during a run would make the run's final compare-and-set fail, so the next holder of the job's lock then does
- * it. Only a process that knows the schedule can advance `next`.
+ * A process that has the job settles those ticks in the job record too, as soon as it reads that fact. A write during a
+ * run would make the run's final compare-and-set fail, so the next holder of the job's lock then does it.
  */
 
 import type { JobFacts } from '../records/job-facts.js';
@@ -19,7 +18,7 @@ import { getNextField, type Schedule } from '../schedule/schedule.js';
 export async function settleSkippedTicks(
   records: JobRecordRepository,
   { skippedUntil }: JobFacts,
-  schedule?: Schedule,
+  schedule: Schedule,
 ): Promise<void> {
   if (skippedUntil === undefined) return;
 
@@ -30,15 +29,14 @@ export async function settleSkippedTicks(
 }
 
 /** Returns the record with all ticks up to `until` settled. An unfinished run is dropped, unless it may still finish. */
-export function skipTicks(record: JobRecord, until: number, schedule?: Schedule): JobRecord {
-  const { run, last, next } = record;
+export function skipTicks(record: JobRecord, until: number, schedule: Schedule): JobRecord {
+  const { run, last } = record;
   const settled = Math.max(until, record.settled ?? until);
-  const unchangedNext = next === undefined ? {} : { next };
 
   return {
     settled,
     ...(run?.isLate && { run: { ...run, attempt: 0 } }),
     ...(last && { last }),
-    ...(schedule ? getNextField(schedule, settled) : unchangedNext),
+    ...getNextField(schedule, settled),
   };
 }

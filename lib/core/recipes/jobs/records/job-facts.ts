@@ -5,7 +5,7 @@
  * - Its facts are everything else. Some decide whether a tick runs, such as the pause. Others are for operators, such as the
  *   host of a run and the last error.
  *
- * The two are separate, because a process of an earlier release drops unknown fields of the record. The facts are stored as
+ * The two are separate, because a write of the record may drop the fields that it does not know. The facts are stored as
  * JSON, so the field names must not change. All times are in ms since the Unix epoch, on the backend's clock.
  *
  * The record and the facts are written one after the other, and some processes write no facts, for example because that
