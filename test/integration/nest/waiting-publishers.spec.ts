@@ -296,7 +296,10 @@ describe('a publisher without a lease or a transaction', () => {
       'is a listener that a holder does not wait for',
       (emit) => {
         events.once('relayed', emit);
-        return locks.using('stock', () => Promise.all([events.emit('relayed'), sleep(18_000)]));
+        return locks.using('stock', async () => {
+          events.emit('relayed');
+          await sleep(18_000);
+        });
       },
     ],
   ])('gets the result if it %s', async (_title, run) => {

@@ -38,6 +38,8 @@ export async function useEvents(): Promise<void> {
   deepEqual([await results, counts], [[2], [1, 2]]);
 
   // The listener joins the lease of a publisher that awaits it.
-  deepEqual(await locks.using('stock:a', async () => await events.emitAsync('sold', { sku: 'a', count: 3 })), [3]);
+  await locks.using('stock:a', async () => {
+    deepEqual(await events.emitAsync('sold', { sku: 'a', count: 3 }), [3]);
+  });
   await app.close();
 }
