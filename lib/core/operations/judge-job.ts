@@ -1,5 +1,6 @@
 /* Judges the health of a job, without I/O. The dashboard and the command line only display the result. */
 
+import type { JobFacts } from '../recipes/jobs/records/job-facts.js';
 import type { JobRecordSnapshot } from '../recipes/jobs/records/job-record.repository.js';
 import { findPeriodMs, type JobStatus } from '../recipes/jobs/records/job.status.js';
 import { createJobState, type JobState, type JobStateCode } from './job-state.js';
@@ -12,6 +13,7 @@ const REMOVED_JOB_ADVICE = 'If you have removed this job, call forgetJob() or ru
 
 /** What is known about a job at the backend's time `now`. */
 export interface JobEvidence extends Pick<JobRecordSnapshot, 'record' | 'now'> {
+  readonly facts: JobFacts;
   readonly status: JobStatus;
   /** The job's lock, if it was read while the backend had this record. */
   readonly lock?: LockInfo | undefined;
@@ -19,13 +21,14 @@ export interface JobEvidence extends Pick<JobRecordSnapshot, 'record' | 'now'> {
 
 /** Returns at least one state. That of a current run comes first. */
 export function judgeJob(evidence: JobEvidence): JobState[] {
-  const { record, status, now } = evidence;
+  const { record, facts, status, now } = evidence;
   const { paused, nextDue, overdueMs, failingMs } = status;
   const run = findRun(evidence);
   const runCode = run && judgeRun(evidence, now - run.startedAt.getTime());
   // A tick that was skipped or given up can still be stored as the next one.
-  const isNextSettled = record.next !== undefined && record.next <= (record.settled ?? -Infinity);
-  const isDueTimeKnown = !isNextSettled || findPeriodMs(record, status) !== undefined;
+  const isNextSettled =
+    record.next !== undefined && record.next <= Math.max(record.settled ?? 0, facts.skippedUntil ?? 0);
+  const isDueTimeKnown = !isNextSettled || findPeriodMs(record, facts) !== undefined;
   // The timer of an interval fires up to one period after its tick.
   const isOverdue = isDueTimeKnown && overdueMs > OVERDUE_AFTER_MS + (status.intervalMs ?? 0);
 

@@ -30,7 +30,7 @@ export async function readJobInfo(
     const record = parseJobRecord(key, text);
     const { facts } = await new JobFactsRepository(client, key).read();
     const status = toJobStatus({ record, text, now }, facts);
-    const states = judgeJob({ record, now, status, lock: text === first.text ? lock : undefined });
+    const states = judgeJob({ record, facts, now, status, lock: text === first.text ? lock : undefined });
     return { key, method, ...status, states, error: undefined };
   } catch (error) {
     // One invalid record must not hide the other jobs.

@@ -41,11 +41,11 @@ interface Case {
 /** The job was resumed with `skip`, and no process has run it since. */
 function skipped(age: number, record = ended(age + 5 * PERIOD), facts: JobFacts = {}): Case {
   const pause = { since: ago(age + 4 * PERIOD), reason: 'A migration', until: ago(age) };
-  return { record: { ...record, settled: ago(age) }, facts: { ...facts, pause, skippedUntil: ago(age) } };
+  return { record, facts: { ...facts, pause, skippedUntil: ago(age) } };
 }
 
 function judge({ record, facts = {}, lock }: Case) {
-  return judgeJob({ record, now: NOW, status: toJobStatus({ record, now: NOW, text: '' }, facts), lock });
+  return judgeJob({ record, facts, now: NOW, status: toJobStatus({ record, now: NOW, text: '' }, facts), lock });
 }
 
 it.each<[string, JobStateCode[], Case]>([

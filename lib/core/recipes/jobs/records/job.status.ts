@@ -108,10 +108,7 @@ export function toJobStatus({ record, now }: JobRecordSnapshot, stored: JobFacts
 }
 
 /** Returns the job's interval, or else the time from its last tick to its next one. */
-export function findPeriodMs(
-  { last, next }: JobRecord,
-  { intervalMs }: Pick<JobFacts, 'intervalMs'>,
-): number | undefined {
+export function findPeriodMs({ last, next }: JobRecord, { intervalMs }: JobFacts): number | undefined {
   if (intervalMs !== undefined || last?.tick === undefined || next === undefined) return intervalMs;
   return next > last.tick ? next - last.tick : undefined;
 }
