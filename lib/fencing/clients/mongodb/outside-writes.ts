@@ -1,13 +1,16 @@
 // Refuses a write that the code of a fenced transaction sends on the transaction's client, but without its session.
 
 import { ContextSlot } from '../../../core/async-context/context-slot.js';
+import { IF_IN_CALLERS_TRANSACTION } from '../../../core/call/transaction-advice.js';
 import { addInterceptor, intercept, type Method } from '../../../core/util/intercept.js';
 import { getFields } from '../../check/result-rows.js';
 import { clientScopes } from '../../transaction/scope/current-transaction.js';
 import { checkQueryOutside } from '../../transaction/scope/query.checks.js';
 import { findRunOnClient, isFencedSession, isLateTimer } from './late-operations.js';
 
-const PROBLEM = 'wrote outside its fenced transaction. This is unsafe: the write is neither fenced nor rolled back.';
+const PROBLEM =
+  'wrote outside its fenced transaction. This is unsafe: the write is neither fenced nor ' +
+  `rolled back. ${IF_IN_CALLERS_TRANSACTION}`;
 const WITH_DRIVER =
   `${PROBLEM} Pass the callback's session to every operation, and start no inner transaction. If the write is ` +
   'intended, wrap it in detached().';

@@ -8,11 +8,11 @@ import type { LeaseSet } from '../../../core/lease/lease-set.js';
 import { refuseInnerCall } from '../../transaction/refused-call.js';
 import {
   adviseOnMissingTransaction,
+  describeOpenTransaction,
   encloses,
   isInherited,
   type TransactionScope,
   TransactionScopes,
-  WHO_JOINS,
 } from '../../transaction/scope/transaction-scopes.js';
 import type { UnitOfWork } from '../../transaction/scope/unit-of-work.js';
 import { getDataSource, unwrapDataSource } from './data-source.js';
@@ -89,9 +89,5 @@ export function assertNoOpenTransaction(dataSource: DataSource, lease?: Lease | 
   // SQLite runs one transaction at a time, so two callers could wait for each other forever.
   const isIndependent = open.every((scope) => !encloses(scope, lease) && unwrapped.options.type !== 'better-sqlite3');
   if (isIndependent && queryRunner?.isTransactionActive !== true) return;
-  throw refuseInnerCall(
-    'A transaction is already open on this DataSource. The lock would be released before the outer transaction commits, so the next ' +
-      'holder would not see its writes. Use currentTransaction() in the inner method, or remove the outer transaction. ' +
-      WHO_JOINS,
-  );
+  throw refuseInnerCall(describeOpenTransaction('DataSource'));
 }

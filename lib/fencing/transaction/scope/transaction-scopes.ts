@@ -3,6 +3,7 @@
 // `detached()`.
 
 import { toRolledBackError } from '../../../core/call/call-outcome.js';
+import { adviseOnKeys } from '../../../core/call/transaction-advice.js';
 import { isInsideReentrantCall } from '../../../core/lease/joinable-lease.js';
 import { getLeaseScope, type LeaseScope, listLeases, listScopes } from '../../../core/lease/lease-scope.js';
 import { ContextSlot } from '../../../core/async-context/context-slot.js';
@@ -14,8 +15,10 @@ import { isObject } from '../../../core/util/is-object.js';
 import { toLeaseArray } from '../transaction-leases.js';
 import { UnitOfWork } from './unit-of-work.js';
 
-export const WHO_JOINS =
-  'Only a @Locked method that the owner of a fenced transaction calls can join it. Start other work in afterCommit().';
+const WHO_JOINS =
+  'Put @Locked above any @Transactional. Replace an inner fencedTransaction() or plainTransaction() with ' +
+  'currentTransaction(). Only a @Locked method that the owner of a fenced transaction calls can join it. Start other work in ' +
+  'afterCommit().';
 
 /** The code that started a transaction. */
 export interface TransactionOrigin {
@@ -156,4 +159,12 @@ export function adviseOnMissingTransaction(advice: string): string {
   return fakeScopes.findOpen()
     ? 'Fake locks start no transaction. In the test, wrap the call in insideTransaction() to supply one.'
     : advice;
+}
+
+/** Returns the message for a transaction that would begin inside another. Call it under the lock of the inner one. */
+export function describeOpenTransaction(owner: 'client' | 'DataSource'): string {
+  return (
+    `A transaction is already open on this ${owner}. The lock would be released before the outer transaction commits, so the ` +
+    `next holder would not see its writes. ${adviseOnKeys(getLeaseScope()?.outer)} ${WHO_JOINS}`
+  );
 }

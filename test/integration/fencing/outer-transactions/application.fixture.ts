@@ -1,5 +1,6 @@
-import { type INestApplicationContext, Injectable, type Provider } from '@nestjs/common';
+import { type INestApplicationContext, Injectable, type Provider, type Type } from '@nestjs/common';
 import { EventEmitter2, EventEmitterModule, OnEvent } from '@nestjs/event-emitter';
+import { ScheduleModule } from '@nestjs/schedule';
 import { defer, type Observable } from 'rxjs';
 import { DataSource } from 'typeorm';
 import { Locked, type LockModuleOptions, LockService, memory } from 'nestjs-locked';
@@ -51,7 +52,7 @@ class FencedTeller {
  *
  * @param isFenced Whether the application has methods with `transaction`. Prisma is then registered instead of provided.
  */
-export function useApplication(open: () => Promise<Client>, isFenced = false) {
+export function useApplication(open: () => Promise<Client>, isFenced = false, services: Type[] = []) {
   let app: INestApplicationContext;
   const context = {
     client: undefined as unknown as Client,
@@ -67,6 +68,7 @@ export function useApplication(open: () => Promise<Client>, isFenced = false) {
     get events() {
       return app.get(EventEmitter2);
     },
+    get: <T>(service: Type<T>) => app.get<T>(service),
     async restart(options: Partial<LockModuleOptions>, extra: Provider[] = []): Promise<void> {
       await app.close();
       await start(options, extra);
@@ -76,11 +78,14 @@ export function useApplication(open: () => Promise<Client>, isFenced = false) {
   async function start(options: Partial<LockModuleOptions> = {}, extra: Provider[] = []): Promise<void> {
     const { provider } = context.client;
     const providers: Provider[] = isFenced ? [Teller, FencedTeller, ...extra] : [Teller, ...extra];
+    providers.push(...services);
     if ('createQueryRunner' in provider) providers.push({ provide: DataSource, useValue: provider });
     else if (!isFenced) providers.push({ provide: 'prisma', useValue: provider });
 
     const registered = isFenced ? context.client.register() : {};
-    const metadata = { imports: [EventEmitterModule.forRoot()], providers };
+    // A test runs its jobs with runJob().
+    const schedules = ScheduleModule.forRoot({ intervals: false });
+    const metadata = { imports: [EventEmitterModule.forRoot(), schedules], providers };
     app = await boot(metadata, { backend: memory(), ...registered, ...options });
   }
 

@@ -34,7 +34,7 @@ export function describeOuterTransactions(
     it('five parallel deposits, and names the method and the cure', async () => {
       const results = await fiveTimes(() => transaction((tx) => app.teller.locked(() => deposit(tx))));
       const message = expect.stringMatching(
-        /Teller\.locked read and then wrote.*Begin the transaction inside the lock/,
+        /Teller\.locked read and then wrote.*Lock all keys on the method that begins the transaction/,
       );
       expect(results).toMatchObject(Array.from({ length: 5 }, () => ({ status: 'rejected', reason: { message } })));
       expect(await bank.balances()).toEqual(UNCHANGED);

@@ -6,8 +6,10 @@ import { captureWarnings } from '../../../support/capture-warnings.js';
 import type { useBank } from '../../../support/fencing/bank.fixture.js';
 import { deposit, useApplication } from './application.fixture.js';
 import { type Engine, openTypeOrm, toQueries } from './clients.fixture.js';
+import { describeAdvice } from './describe-advice.js';
 import { describeOuterTransactions, EARLY_RELEASE, LOST_TASK, UNCHANGED } from './describe-outer-transactions.js';
 import { describeRefusedCalls } from './describe-refused-calls.js';
+import { describeRowLocks } from './describe-row-locks.js';
 
 export function describeTypeOrm(engine: Engine, bank: ReturnType<typeof useBank>, load: () => typeof TypeOrm): void {
   const open = () => openTypeOrm(load(), engine, bank.url);
@@ -18,7 +20,9 @@ export function describeTypeOrm(engine: Engine, bank: ReturnType<typeof useBank>
   describe('TypeORM', () => {
     describeRunners(engine, bank, open);
   });
+  describeRowLocks(engine, bank, open);
   describeRefusedCalls(bank, open);
+  describeAdvice(bank, open);
 }
 
 function describeRunners(

@@ -2,8 +2,11 @@ import { prismaTransactions } from 'nestjs-locked/fencing';
 import { useBank } from '../../../support/fencing/bank.fixture.js';
 import { deposit, useApplication } from './application.fixture.js';
 import { listTables, openPrisma, type Prisma } from './clients.fixture.js';
+import { describeAdvice } from './describe-advice.js';
+import { describeMemory } from './describe-memory.js';
 import { describeOuterTransactions, LOST_TASK } from './describe-outer-transactions.js';
 import { describeRefusedCalls } from './describe-refused-calls.js';
+import { describeRowLocks } from './describe-row-locks.js';
 
 function extendAndRegister(prisma: Prisma): Prisma {
   const $allOperations = ({ args, query }: { args: object; query: (args: object) => unknown }) => query(args);
@@ -19,12 +22,18 @@ describe.each(['postgres', 'mariadb'] as const)('on %s', (engine) => {
     describeOuterTransactions(engine, bank, () => openPrisma('prisma', bank.url));
   });
   describe('Prisma 7:', () => {
-    describeRefusedCalls(bank, () => openPrisma('prisma', bank.url));
+    const open = () => openPrisma('prisma', bank.url);
+
+    describeRowLocks(engine, bank, open);
+    describeRefusedCalls(bank, open);
+    describeAdvice(bank, open);
+    if (engine === 'postgres') describeMemory(open, true);
   });
 
   if (engine === 'postgres') {
     describe('Prisma 6', () => {
       describeOuterTransactions(engine, bank, () => openPrisma('prisma-6', bank.url), { hasSavepoints: false });
+      describeRowLocks(engine, bank, () => openPrisma('prisma-6', bank.url), { hasSavepoints: false });
     });
 
     // This imitates SQLite: only the name of the provider differs, and the database is PostgreSQL.

@@ -361,7 +361,7 @@ describe.each([true, false])('a transaction of TypeORM with `strict: false` and 
     [
       "a write on the caller's transaction",
       () => dataSource.transaction((outer) => bank.debit(() => sell(outer))),
-      /\.debit wrote on its caller's.*Remove the outer/,
+      /\.debit wrote on its caller's.*Lock all keys/,
     ],
     [
       "a handler's read after a write",
