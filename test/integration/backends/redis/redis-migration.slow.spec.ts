@@ -17,9 +17,11 @@ import { pollUntil } from '../../../support/timing/poll-until.js';
 
 // One test shows that a template and a key function give different keys.
 allowWarnings(/locked both "order:eu%3A7" and "order:eu:7"/);
+allowWarnings(/has a UUID or an ObjectId with upper-case letters/);
 
 const PAGE = 'docs/recipes/migrating.md';
 const KEY = 'order:7';
+const UPPER_CASE_UUID = '3F2504E0-4F89-41D3-9A0C-0305E82C3301';
 const ONE_ATTEMPT = { acquireAttemptsLimit: 1 };
 
 type Options = Readonly<Record<string, string>>;
@@ -169,6 +171,21 @@ describe('the keys', () => {
     cleanups.push(await withMutex([prefixed], KEY).then((release) => release as Release), () => prefixed.quit());
     expect(await startInstance({ prefix: 'shop:mutex:' }).tryAcquire(KEY)).toBeUndefined();
     expect(await startInstance(forMutex).tryAcquire(KEY)).toBeDefined();
+  });
+
+  it('match for an upper-case UUID if `key-spelling` is allowed, whereas `prefix` alone refuses the call', async () => {
+    const phrase = "set `strict: { allow: ['key-spelling'] }`";
+    expect(await hasPassage({ page: PAGE, heading: 'Check the keys', phrase })).toBe(true);
+
+    const key = `order:${UPPER_CASE_UUID}`;
+    await expect(startInstance(forRedlock).acquire(key)).rejects.toMatchObject({ code: 'LOCK_KEY' });
+
+    const locks = new Locker(createBackend(forRedlock), { strict: { allow: ['key-spelling'] } });
+    cleanups.push(() => locks.close({ drain: 0 }));
+    const release = (await withRedlock([client], key)) as Release;
+    expect(await locks.tryAcquire(key)).toBeUndefined();
+    await release();
+    expect(await locks.using(key, () => withRedlock([client], key))).toBeUndefined();
   });
 
   it('match with a key function, but not with a template that escapes the value', async () => {
