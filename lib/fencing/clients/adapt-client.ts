@@ -13,7 +13,7 @@ import { decodePrismaError } from './prisma/prisma.errors.js';
 import { inspectPrisma } from './prisma/prisma.inspection.js';
 import { startPrismaWatchdog } from './prisma/prisma.watchdog.js';
 
-const POSTGRES_JS_ADVICE = `Query on currentTransaction(sql), and nest with its savepoint(). ${USE_DETACHED}`;
+const POSTGRES_JS_ADVICE = `Send all reads and writes through currentTransaction(sql), and nest with its savepoint(). ${USE_DETACHED}`;
 
 export function adaptClient<Tx>(client: TransactionClient<Tx>): AdaptedClient<Tx> {
   const hooks = getHooks(client);

@@ -94,7 +94,7 @@ describe('a missing internal of NestJS', () => {
       () => remove(EventBus.prototype, 'subject$'),
       /unsafe.* `reentrant: false`/,
     ],
-    ['WorkerHost.worker', { providers: [Processor] }, () => undefined, /Close the workers/],
+    ['WorkerHost.worker', { providers: [Processor] }, () => undefined, /close the workers/],
   ])('%s, without which a lock is unsafe', (member, metadata, removeMember, advice) => {
     beforeEach(removeMember);
 
@@ -102,6 +102,10 @@ describe('a missing internal of NestJS', () => {
       const startup = start(metadata);
       await expect(startup).rejects.toMatchObject(refusalOf('module-missing-internal'));
       await expect(startup).rejects.toThrow(member);
+    });
+
+    it('first advises another version, because the workaround does not end the refusal', async () => {
+      await expect(start(metadata)).rejects.toThrow(/Use a version that has it.* If you allow this ID, /);
     });
 
     it('only causes a warning if the risk is accepted', async () => {

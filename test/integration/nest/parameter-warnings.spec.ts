@@ -104,7 +104,7 @@ it('refuses at startup the handlers that have a transaction and send their own r
     {
       id: 'module-reply-before-commit',
       unsafe: true,
-      message: expect.stringMatching(/: Orders\.own, Gifts\.own\. Return the result/),
+      message: expect.stringMatching(/: Orders\.own, Gifts\.own\. Move @Locked to a service/),
     },
   ]);
 });

@@ -62,6 +62,27 @@ describe('an override that certainly skips the lock', () => {
     await expect(start(type)).rejects.toThrow(REFUSAL);
   });
 
+  it('is told to repeat the decorator, which also locks its own code', async () => {
+    await expect(start(Unlocked)).rejects.toThrow("Unlocked.pay. Repeat the base method's @Locked or @UseLock");
+
+    class Corrected extends Orders {
+      payments = 0;
+
+      @Locked('order:<id>')
+      override async pay(id: string): Promise<string> {
+        const { payments } = this;
+        await super.pay(id);
+        this.payments = payments + 1;
+        return id;
+      }
+    }
+    const app = await boot({ providers: [Corrected] });
+    const orders = app.get(Corrected);
+    await Promise.all([orders.pay('7'), orders.pay('7')]);
+    await app.close();
+    expect(orders.payments).toBe(2);
+  });
+
   it('causes a warning if its ID is allowed', async () => {
     const strict = { allow: ['module-unlocked-override'] };
     const app = await boot({ providers: [Unlocked] }, { backend: memory(), strict });

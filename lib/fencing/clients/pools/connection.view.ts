@@ -106,7 +106,8 @@ function createLateRunner(monitor: StatementMonitor, { getConnection }: ViewOpti
     return await inTurn(async () => {
       if (!(await monitor.outcome)) throw createLateQueryError();
       const message =
-        'A query ran after its fenced transaction had committed, so it is not fenced. Add `await` to every query in the transaction callback.';
+        'A query ran after its fenced transaction had committed, so it is not fenced. Add `await` to every query in the ' +
+        "transaction callback. After the callback, as in afterCommit(), use the application's own client.";
       monitor.strict?.check('fencing-query-after-commit', message, toTaskRefusal);
       warnAtCallSite('fencing-query-after-commit', message, callSite);
       return await runInTransaction(monitor.client, (tx) => (getConnection(tx) as Methods<typeof name>)[name](...args));

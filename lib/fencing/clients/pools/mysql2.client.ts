@@ -32,7 +32,7 @@ export function mysql2Transactions<Client extends { getConnection(): Promise<unk
   const { waitForConnections, queueLimit } = getFields(getFields(getFields(pool)['pool'])['config']);
   return createPoolClient(client, {
     pool: findDriverPool(client) ?? client,
-    advice: `Query on currentTransaction(pool). ${USE_DETACHED}`,
+    advice: `Send all reads and writes through currentTransaction(pool). ${USE_DETACHED}`,
     connect: () => client.getConnection(),
     destroy: (connection) => connection.destroy(),
     beginSql: BEGIN,

@@ -12,7 +12,7 @@ import { USE_DETACHED } from '../outside-write.check.js';
 import { unwrapPool } from './joined.pool.js';
 import { createPoolClient, type PooledConnection } from './pool.client.js';
 
-const ADVICE = `Use only the pool that joinTransactions(pool) returns, or query on currentTransaction(pool). ${USE_DETACHED}`;
+const ADVICE = `Use only the pool that joinTransactions(pool) returns, or send all reads and writes through currentTransaction(pool). ${USE_DETACHED}`;
 
 /**
  * Connects fenced transactions to a `Pool` of `pg`, whose connections get an `error` listener.

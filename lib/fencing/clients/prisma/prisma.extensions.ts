@@ -14,7 +14,7 @@ import { getRoot, getTransaction, type PrismaInternals, type Request } from './p
 const OWN_TRANSACTION =
   'A Prisma extension has started its own transaction for a query of another one. This is unsafe: such writes are ' +
   'neither fenced nor rolled back. For row-level security, register the client without that extension, and call ' +
-  'set_config() on currentTransaction() at the start of the method.';
+  'set_config(name, value, true) on currentTransaction(prisma) at the start of the method.';
 
 const isHandlingQuery = new ContextSlot<true>();
 const watchedClients = new WeakSet<object>();

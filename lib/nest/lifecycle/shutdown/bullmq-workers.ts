@@ -24,7 +24,8 @@ export function checkBullWorkers(discovery: DiscoveryService): void {
     reportUnsafeMissingInternal(
       discovery,
       'WorkerHost.worker',
-      'BullMQ workers keep taking jobs during a shutdown, and those jobs can lose their locks. Close the workers in `beforeApplicationShutdown()`.',
+      'BullMQ workers keep taking jobs during a shutdown, and those jobs can lose their locks.',
+      'close the workers in `beforeApplicationShutdown()`',
     );
   }
 

@@ -50,7 +50,7 @@ export function describeSessionLocks(engine: ServerEngine, bank: ReturnType<type
       for (const helper of helpers) {
         const call = run(() => takeNumber(query).then(helper).catch(String));
         await expect(call).rejects.toMatchObject(refusalOf('fencing-session-lock'));
-        await expect(call).rejects.toThrow(/own keys, or with pg_advisory_xact_lock.*detached\(\)/);
+        await expect(call).rejects.toThrow(/with a key in all code.* pg_advisory_xact_lock.*detached\(\)/);
       }
       expect(await bank.balances()).toEqual(UNCHANGED);
     });
