@@ -2,6 +2,7 @@
 // parser: it reads only the first words of each statement, and does not look into stored procedures.
 
 import type { SqlEngine } from '../../../sql-common/engine.js';
+import { isMysql, removeQuotedText } from './sql-text.js';
 
 const CONTROL =
   /^(?:COMMIT|ABORT|XA|START TRANSACTION|PREPARE TRANSACTION|ROLLBACK\b(?!(?: WORK| TRANSACTION)? TO\b))\b/i;
@@ -12,8 +13,6 @@ const IMPLICIT_COMMIT = new RegExp(
 );
 /** MariaDB's prefix that changes settings for one statement. */
 const STATEMENT_SETTINGS = /^(?:SET STATEMENT .*? FOR )+/i;
-/** Quoted text that matters to {@link IMPLICIT_COMMIT}. */
-const QUOTED_KEYWORD = /^['"`](autocommit|ON|TRUE)['"`]$/i;
 const NEEDS_SESSION = /^(?:SET|RESET|USE|DISCARD|SAVEPOINT|RELEASE|ROLLBACK|LOCK|LISTEN|DECLARE|PREPARE)\b/i;
 
 /** Returns the SQL of a driver's first argument: a string, a query object, a cursor or a template. */
@@ -53,53 +52,10 @@ export function isLoneQuery(sql: string): boolean {
   return /^\s*(?:SELECT|INSERT|UPDATE|DELETE|WITH)\b/i.test(sql) && !sql.trimEnd().slice(0, -1).includes(';');
 }
 
-function isMysql(engine: SqlEngine): boolean {
-  return engine === 'mysql' || engine === 'mariadb';
-}
-
 /** Splits SQL into statements, without their comments and quoted text, and with single spaces. Omits a lone query. */
 export function listStatements(sql: string, engine: SqlEngine): string[] {
   // A bulk insert can have many megabytes.
   if (isLoneQuery(sql)) return [];
   const text = removeQuotedText(sql, engine).replaceAll(/\s+/g, ' ');
   return text.split(';').map((statement) => statement.trim().replace(STATEMENT_SETTINGS, ''));
-}
-
-/** Replaces each comment and each quoted text with a space. */
-export function removeQuotedText(sql: string, engine: SqlEngine): string {
-  const opening = isMysql(engine)
-    ? /['"`#]|--(?=\s|$)|\/\*(?:M?!\d*)?|\*\/(?!\*)/g
-    : /['"`]|--|\/\*|(?<![\p{L}\w$])(?:[eE]'|\$(?:[\p{L}_][\p{L}\w]*)?\$)/gu;
-  const code: string[] = [];
-  let position = 0;
-  for (let match = opening.exec(sql); match; match = opening.exec(sql)) {
-    code.push(sql.slice(position, match.index));
-    // MySQL and MariaDB run the text of a comment that starts with an exclamation mark, so only its delimiters are omitted.
-    const isDelimiter = match[0].includes('!') || match[0] === '*/';
-    if (!isDelimiter) opening.lastIndex = findClosing(sql, opening.lastIndex, match[0], engine);
-    position = opening.lastIndex;
-    code.push(`${QUOTED_KEYWORD.exec(sql.slice(match.index, position))?.[1] ?? ''} `);
-  }
-
-  return code.join('') + sql.slice(position);
-}
-
-/** Returns the position after the end of a comment or of quoted text. A doubled quote reads as two adjacent texts. */
-function findClosing(sql: string, start: number, opening: string, engine: SqlEngine): number {
-  const isEscapeString = /^e'$/i.test(opening);
-  const closing = isEscapeString ? "'" : ({ '--': '\n', '#': '\n', '/*': '*/' }[opening] ?? opening);
-  const hasEscapes = isEscapeString || (isMysql(engine) && (opening === "'" || opening === '"'));
-  const nests = opening === '/*' && engine === 'postgres';
-
-  for (let i = start, depth = 1; i < sql.length; i++) {
-    if ((hasEscapes && sql[i] === '\\') || (isEscapeString && sql.startsWith("''", i))) i++;
-    else if (opening === '--' && engine === 'postgres' && sql[i] === '\r') return i;
-    else if (nests && sql.startsWith(opening, i)) [depth, i] = [depth + 1, i + 1];
-    else if (sql.startsWith(closing, i)) {
-      if (--depth === 0) return i + closing.length;
-      i++;
-    }
-  }
-
-  return sql.length;
 }
