@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
 import type { useBank } from '../../../../support/fencing/bank.fixture.js';
 import type { ServerEngine } from '../../../../support/fencing/rules/rule.js';
@@ -79,7 +80,7 @@ export function describeRowLocks(engine: ServerEngine, bank: Bank, open: OpenSub
       const subject = await start();
       const call = subject.run(() => order(subject, read, lock).catch(String));
       await expect(call).rejects.toMatchObject(OLD_SNAPSHOT);
-      await expect(call).rejects.toThrow(/Add FOR UPDATE to that read, or .* READ COMMITTED/);
+      await expect(call).rejects.toThrow(/row lock\. Run the fenced transaction at READ COMMITTED, .* gap locks/);
       expect(await bank.balances()).toEqual([90, 100, 100]);
     });
 
@@ -102,7 +103,34 @@ export function describeRowLocks(engine: ServerEngine, bank: Bank, open: OpenSub
       });
     });
 
+    if (hasLevels && engine === 'mariadb') {
+      describe('with innodb_snapshot_isolation', () => {
+        beforeEach(() => bank.query('SET GLOBAL innodb_snapshot_isolation = ON'));
+        afterEach(() => bank.query('SET GLOBAL innodb_snapshot_isolation = DEFAULT'));
+
+        it('fails with FOR UPDATE, and passes at READ COMMITTED', async () => {
+          const locking = await start();
+          const failure = await locking.run(() => order(locking, `${READ} FOR UPDATE`)).catch(inspect);
+          expect(failure).toContain('Record has changed since last read');
+
+          await bank.query('UPDATE accounts SET balance = 100');
+          const subject = await start('READ COMMITTED');
+          await subject.run(() => order(subject));
+          await expectBothSales();
+        });
+      });
+    }
+
     if (hasLevels) {
+      it.each([
+        ['a subquery', 'SELECT (SELECT balance FROM accounts WHERE id = 1) AS balance FROM accounts WHERE id = 3'],
+        ['a CTE', `WITH first AS (${READ} LIMIT 1) SELECT balance FROM first`],
+      ])('gets the newest rows in %s at READ COMMITTED', async (_, read) => {
+        const subject = await start('READ COMMITTED');
+        await subject.run(() => order(subject, read));
+        await expectBothSales();
+      });
+
       it.each(['READ COMMITTED', 'SERIALIZABLE'] as const)('passes if the client asks for %s', async (level) => {
         const subject = await start(level);
         await subject.run(() => order(subject));

@@ -140,7 +140,7 @@ export function describeTypeOrm(load: () => Library, { hasLevelOption = true } =
         expect(await bank.query('SELECT * FROM seats ORDER BY place')).toEqual(seats);
       });
 
-      it.each([';', ' -- The newest balance.'])(
+      it.each([';', ' -- The newest balance.', '; -- The newest balance.'])(
         'gives the newest rows to a subscriber of save() whose SQL ends with "%s"',
         async (ending) => {
           const { run, query, source } = await start();
@@ -160,6 +160,39 @@ export function describeTypeOrm(load: () => Library, { hasLevelOption = true } =
       it('gets the generated values of insert()', async () => {
         const { generatedMaps } = await afterLock((manager) => manager.insert('orders', { id: 2, owner: 1 }));
         expect(generatedMaps).toMatchObject([{ state: 7 }]);
+      });
+    });
+
+    describe('two callers that have read, and then book the same room under its row lock,', () => {
+      const start = useSubjects(open);
+      const findFree = (lock: string) =>
+        `SELECT id FROM accounts WHERE id = 1 AND NOT EXISTS (SELECT * FROM orders WHERE owner = 1 ${lock})`;
+
+      async function bookTwice(read: string, level?: Level): Promise<unknown[]> {
+        const { run, query, inner } = await start(level);
+        const hasRead = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+        const book = async (id: number) => {
+          await query('SELECT id FROM orders').finally(hasRead[id]?.resolve);
+          await Promise.all(hasRead.map(({ promise }) => promise));
+          await inner(async (own) => {
+            await own(LOCK);
+            if ((await own(read)).length > 0) await own(`INSERT INTO orders VALUES (${id}, 1, 0)`);
+          });
+        };
+        await Promise.all([0, 1].map((id) => run(() => book(id), `guest:${id}`)));
+        return await bank.query('SELECT id FROM orders');
+      }
+
+      it('book it once at READ COMMITTED', async () => {
+        expect(await bookTwice(findFree(''), 'READ COMMITTED')).toHaveLength(1);
+      });
+
+      it('book it once if the query and its subquery each have FOR UPDATE', async () => {
+        expect(await bookTwice(`${findFree('FOR UPDATE')} FOR UPDATE`)).toHaveLength(1);
+      });
+
+      it('book it twice if only the query has FOR UPDATE, as the manual warns', async () => {
+        expect(await bookTwice(`${findFree('')} FOR UPDATE`)).toHaveLength(2);
       });
     });
 

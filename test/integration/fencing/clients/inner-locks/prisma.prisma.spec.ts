@@ -69,6 +69,12 @@ describe.each(ENGINES)('on %s', (engine) => {
       await expect(call).rejects.toMatchObject(OLD_SNAPSHOT);
     });
 
+    it('finds the newest row at READ COMMITTED', async () => {
+      const { run, prisma, query } = await start('READ COMMITTED');
+      const account = await run(() => readBeforeOtherSale(bank, query).then(() => lockAndFind(prisma)));
+      expect(account.balance).toBe(90);
+    });
+
     it('finds the newest row if its caller has only called updateMany()', async () => {
       const { run, prisma } = await start();
       const account = await run(async () => {
