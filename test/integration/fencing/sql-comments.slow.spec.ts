@@ -16,7 +16,7 @@ describe('a write in a CTE that starts with a comment', () => {
 
   it('is refused outside the fenced transaction of Knex', async () => {
     const db = knex({ client: 'pg', connection: bank.url, pool: { min: 0 } });
-    const write = async () => await db.raw<unknown>(insert);
+    const write = async (): Promise<unknown> => await db.raw(insert);
     const call = createLocker().using('account', (lease) => fencedTransaction(knexTransactions(db), lease, write));
 
     await expect(call.finally(() => db.destroy())).rejects.toMatchObject(refusalOf('fencing-outside-write'));

@@ -6,11 +6,15 @@ import { createPool } from 'mysql2/promise';
 import * as fencing from 'nestjs-locked/fencing';
 import pg from 'pg';
 import { Sequelize, type Transaction } from 'sequelize';
+import { allowWarnings } from '../../../../support/allow-warnings.js';
 import { MYSQL_ENGINES, useBank } from '../../../../support/fencing/bank.fixture.js';
 import { createHost } from '../../../../support/fencing/open-client.mjs';
 import { describeRowLocks } from './describe-row-locks.js';
 import { describeSessionLocks } from './describe-session-locks.js';
 import type { Level, Query, Subject } from './subject.js';
+
+// Error 1020 rolls back the whole transaction, so Sequelize does not find its savepoint.
+allowWarnings(/^Rolling back transaction .*SAVEPOINT .* does not exist/);
 
 type Rows = Awaited<ReturnType<Query>>;
 
