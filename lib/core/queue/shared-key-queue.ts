@@ -68,16 +68,16 @@ export class SharedKeyQueue extends KeyQueue {
   }
 
   protected get isKnownBusy(): boolean {
-    return this.#hasAllPermits || (this.hasSeenBusy && this.waiters.head !== undefined);
+    return this.isFull || (this.hasSeenBusy && this.waiters.head !== undefined);
   }
 
-  get #hasAllPermits(): boolean {
+  protected get isFull(): boolean {
     const [hold] = this.#holds;
     return hold !== undefined && this.#holds.size >= hold.monitor.settings.permits;
   }
 
   protected get needsNoHold(): boolean {
-    return this.#isCheckingForWriters || this.#hasAllPermits;
+    return this.#isCheckingForWriters || this.isFull;
   }
 
   protected get hasNoHolds(): boolean {
@@ -86,7 +86,7 @@ export class SharedKeyQueue extends KeyQueue {
 
   protected override advance(): void {
     if (this.#joinableHold) this.#admitReaders(this.#joinableHold);
-    if (this.#hasAllPermits) this.waiters.rejectTryOnce(true);
+    if (this.isFull) this.waiters.rejectTryOnce(true);
     super.advance();
   }
 

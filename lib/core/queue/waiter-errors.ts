@@ -1,3 +1,4 @@
+import { abortsOnlyIfBusy } from '../contract/abort-if-busy.js';
 import type { Busy } from '../contract/backend.js';
 import {
   type HolderHere,
@@ -37,7 +38,7 @@ export class WaiterErrors {
       return new LockQuotaError('callers waiting for locks', quota.waiting, this.#errorContext);
     }
 
-    return signal?.aborted ? this.createAbortedError(signal.reason) : undefined;
+    return signal?.aborted && !abortsOnlyIfBusy(signal) ? this.createAbortedError(signal.reason) : undefined;
   }
 
   /** @param since when the call began to wait for this key */

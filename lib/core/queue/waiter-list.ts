@@ -1,3 +1,4 @@
+import { abortsOnlyIfBusy } from '../contract/abort-if-busy.js';
 import { type Busy, isBusy } from '../contract/backend.js';
 import type { ClockTimer } from '../time/clock.js';
 import type { LockerContext } from '../lease/context.js';
@@ -69,6 +70,8 @@ export class WaiterList<Granted> {
   #timer: ClockTimer | undefined;
   #timerAt = Infinity;
   #waitersThatTryOnce = 0;
+  /** The waiters whose signal has aborted, but that may still get a free key. See `abort-if-busy.ts`. */
+  #abortedWaiters: Set<Waiter<Granted>> | undefined;
 
   constructor(
     private readonly context: LockerContext,
@@ -105,11 +108,11 @@ export class WaiterList<Granted> {
 
     const waiter = new Waiter<Granted>(key, call, this.context.clock.mono());
     waiter.capDeadline(waiter.since + this.context.maxWaitMs);
-    if (signal) this.#rejectOnAbort(waiter, signal);
 
     this.#waiters.push(waiter);
     this.#count(waiter, 1);
     this.#scheduleTimer(this.#getHardDeadline(waiter));
+    if (signal) this.#rejectOnAbort(waiter, signal);
 
     // With `batch`, the holder of the key may take this call out of the list, and run its items (see
     // `batch-member.ts`).
@@ -129,7 +132,8 @@ export class WaiterList<Granted> {
     waiter.removeAbortListener = onAbort(signal, () => {
       // The signal drops this listener by itself. Removing it again would search through all the others.
       waiter.removeAbortListener = undefined;
-      this.#reject(waiter, this.errors.createAbortedError(signal.reason));
+      if (abortsOnlyIfBusy(signal)) (this.#abortedWaiters ??= new Set()).add(waiter);
+      else this.#reject(waiter, this.errors.createAbortedError(signal.reason));
       this.onWaiterLeft();
     });
   }
@@ -224,6 +228,17 @@ export class WaiterList<Granted> {
     }
   }
 
+  /** Call this when the key is known to be busy. It rejects the waiters that have only stayed in case it was free. */
+  rejectAborted(): void {
+    if (!this.#abortedWaiters?.size) return;
+
+    for (const waiter of this.#abortedWaiters) {
+      this.#reject(waiter, this.errors.createAbortedError(waiter.settings.signal?.reason));
+    }
+
+    this.onWaiterLeft();
+  }
+
   rejectAll(error: unknown, filter: (call: Caller) => boolean = () => true): void {
     for (const waiter of [...this.#waiters]) {
       if (filter(waiter.call)) this.#reject(waiter, error);
@@ -267,6 +282,7 @@ export class WaiterList<Granted> {
   #remove(waiter: Waiter<Granted>): void {
     waiter.isWaiting = false;
     this.#waiters.remove(waiter);
+    this.#abortedWaiters?.delete(waiter);
     this.#count(waiter, -1);
     waiter.removeAbortListener?.();
     if (this.size === 0) this.#clearTimer();

@@ -15,6 +15,8 @@ export interface StreamingOptions {
   readonly stopsWhenLost: boolean;
   /** Aborts when the HTTP response that receives the result is closed. */
   readonly disconnectSignal?: StopSignal | undefined;
+  /** Ends a subscription's wait for the lock. */
+  readonly waitSignal?: StopSignal | undefined;
 }
 
 /**

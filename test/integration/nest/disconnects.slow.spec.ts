@@ -112,7 +112,7 @@ describe.each([
   });
   afterEach(() => logError.mockRestore());
 
-  async function expectSilentAbort(): Promise<void> {
+  async function expectAbort(): Promise<void> {
     await until(() => outcomes.length > 0);
     expect(outcomes).toEqual([expect.any(LockAbortedError)]);
     expect(logError).not.toHaveBeenCalled();
@@ -123,13 +123,13 @@ describe.each([
     .flatMap((stage) => ['locked', 'several-keys', 'observable', 'use-lock'].map((route) => [stage, route] as const))
     .filter(([stage, route]) => stage !== 'pipe' || route !== 'use-lock');
 
-  it.each(cases)('neither runs nor is logged, if it was paused in its %s: %s', async (stage, route) => {
+  it.each(cases)('neither runs nor is logged as an error, if it was paused in its %s: %s', async (stage, route) => {
     pausedStage = stage;
     const cancel = await send(app.getHttpServer(), `/${route}/1`);
     await gate.entered;
     await cancel();
     gate.open();
-    await expectSilentAbort();
+    await expectAbort();
   });
 
   it('continues if its handler has already started', async () => {
@@ -141,13 +141,16 @@ describe.each([
     await app.get(LockService).using('item:1', () => expect(outcomes).toEqual(['ran']));
   });
 
-  it.each(['locked', 'use-lock'])('neither runs nor is logged, if it was waiting for the lock: %s', async (route) => {
-    const locks = app.get(LockService);
-    await locks.using('item:1', async () => {
-      const cancel = await send(app.getHttpServer(), `/${route}/1`);
-      await until(() => getLocker(locks, 'default', 'the test')?.counts().waiting === 1);
-      await cancel();
-    });
-    await expectSilentAbort();
-  });
+  it.each(['locked', 'use-lock'])(
+    'neither runs nor is logged as an error, if it was waiting for the lock: %s',
+    async (route) => {
+      const locks = app.get(LockService);
+      await locks.using('item:1', async () => {
+        const cancel = await send(app.getHttpServer(), `/${route}/1`);
+        await until(() => getLocker(locks, 'default', 'the test')?.counts().waiting === 1);
+        await cancel();
+      });
+      await expectAbort();
+    },
+  );
 });

@@ -1,4 +1,6 @@
 // Runs the examples of "Lock a method" and "LockService".
+import { once } from 'node:events';
+import { request, type ServerResponse } from 'node:http';
 import { setTimeout } from 'node:timers/promises';
 import { jest } from '@jest/globals';
 import type { INestApplicationContext, Type } from '@nestjs/common';
@@ -6,9 +8,10 @@ import { ContextIdFactory } from '@nestjs/core';
 import { type LockModuleOptions, LockService, memory } from 'nestjs-locked';
 import { defer } from 'rxjs';
 import { DataSource, EntitySchema } from 'typeorm';
+import { getLocker } from '../../../lib/nest/service/lock.service.js';
 import { allowWarnings } from '../../support/allow-warnings.js';
 import { readCodeBlocks } from '../../support/manual.js';
-import { boot, callWhileHeldAndFree, getResultOrCode } from '../../support/nest/application.js';
+import { boot, callWhileHeldAndFree, getResultOrCode, serve, until } from '../../support/nest/application.js';
 import { startSqlServer } from '../../support/servers/sql-server.js';
 import { APPLICATION_CODE, buildReport, uploadToCatalog } from './application-code.js';
 import { importExample } from './import-example.js';
@@ -64,6 +67,24 @@ it.each([
   const reports = await start(code);
   expect(await Promise.all([reports.build(7), reports.build(7)])).toEqual([result, result]);
   expect(log.mock.calls.flat()).toEqual(['Start 7', 'End 7', 'Start 7', 'End 7']);
+});
+
+it('a webhook runs although its sender has given up on a busy key', async () => {
+  const [code = ''] = await readCodeBlocks(LOCK_A_METHOD, 'Webhooks');
+  const example = await importExample<Record<'PaymentsService' | 'WebhooksController', Type>>({ 'example.ts': code });
+  const server = await serve({ providers: [example.PaymentsService], controllers: [example.WebhooksController] });
+  app = server;
+  const locks = app.get(LockService);
+  const lease = await locks.acquire('order:7');
+
+  const headers = { 'content-type': 'application/json' };
+  const sender = request(`${await server.getUrl()}/webhooks/paid`, { method: 'POST', headers }).end('{"orderId":"7"}');
+  const [, response] = (await once(server.getHttpServer(), 'request')) as [unknown, ServerResponse];
+  await until(() => getLocker(locks, 'default', 'the test')?.counts().waiting === 1);
+  await Promise.all([once(sender.destroy(), 'error'), once(response, 'close')]);
+
+  await lease.release();
+  await locks.using('order:7', () => expect(log.mock.calls).toEqual([['Paid 7']]));
 });
 
 it('send() locks an invoice only for the tenant of its request', async () => {
