@@ -27,7 +27,10 @@ import { MemoryMarks } from './memory.marks.js';
 
 /** Options of {@link memory}. */
 export interface MemoryOptions {
-  /** Confirms that the application runs as a single process. Without it, production and staging refuse the backend. */
+  /**
+   * Confirms that the application runs as a single process. Without it, the backend is refused in production, in staging
+   * and in a cluster's worker.
+   */
   readonly singleProcess?: boolean | undefined;
   /** The clock that leases and fencing tokens follow. Defaults to the system clock; tests can pass a fake one. */
   readonly clock?: Clock | undefined;
