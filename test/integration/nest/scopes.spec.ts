@@ -1,4 +1,5 @@
 import { Controller, Get, Injectable, Param, Scope } from '@nestjs/common';
+import { REQUEST } from '@nestjs/core';
 import request from 'supertest';
 import { currentLease, Locked, LockNotBoundError } from 'nestjs-locked';
 import { boot, callWhileHeldAndFree, serve } from '../../support/nest/application.js';
@@ -140,9 +141,78 @@ describe('@Locked on providers', () => {
     const useValue = Object.freeze(new Orders());
     await expect(boot({ providers: [{ provide: Orders, useValue }] })).rejects.toThrow(/Orders.pay .* is frozen/);
   });
+});
 
-  it('throws instead of running unlocked in an instance from a request-scoped factory', async () => {
-    const provider = { provide: 'orders', scope: Scope.REQUEST, useFactory: () => new Orders() };
+describe('@Locked on the instances of a scoped factory', () => {
+  const LOCKED = ['LOCK_BUSY', 'order:7 paid by Orders'];
+
+  it.each([
+    ['is request-scoped', { scope: Scope.REQUEST, useFactory: () => new Orders() }],
+    ['is async', { scope: Scope.REQUEST, useFactory: () => Promise.resolve(new Orders()) }],
+    ['is transient', { scope: Scope.TRANSIENT, useFactory: () => new Orders() }],
+    ['injects a request-scoped provider', { inject: [PerRequest], useFactory: () => new Orders() }],
+  ])('locks each of them if the factory %s', async (_, provider) => {
+    const app = await boot({ providers: [PerRequest, { provide: 'orders', ...provider }] });
+    const instances = [await app.resolve<Orders>('orders'), await app.resolve<Orders>('orders')];
+    expect(instances[0]).not.toBe(instances[1]);
+    for (const orders of instances) {
+      expect(await callWhileHeldAndFree(app, 'order:7', () => orders.pay('7'))).toEqual(LOCKED);
+    }
+    await app.close();
+  });
+
+  it('locks a transient one in the onModuleInit() of the singleton that it is injected into', async () => {
+    @Injectable()
+    class Starter extends Outer {
+      result: string | undefined;
+
+      async onModuleInit(): Promise<void> {
+        this.result = await this.pay('7');
+      }
+    }
+
+    const provider = { provide: Transient, scope: Scope.TRANSIENT, useFactory: () => new Orders() };
+    const app = await boot({ providers: [provider, Starter] });
+    expect(app.get(Starter).result).toBe(LOCKED[1]);
+    await app.close();
+  });
+
+  it('locks one that a controller gets for each HTTP request', async () => {
+    @Controller()
+    class Checkout {
+      constructor(private readonly orders: Orders) {}
+
+      @Get()
+      pay(): Promise<string> {
+        return this.orders.pay('7');
+      }
+    }
+
+    const provider = { provide: Orders, inject: [REQUEST], useFactory: () => new Orders() };
+    const app = await serve({ providers: [provider], controllers: [Checkout] });
+    const call = async () => (await request(app.getHttpServer()).get('/')).status;
+    expect(await callWhileHeldAndFree(app, 'order:7', call)).toEqual([409, 200]);
+    await app.close();
+  });
+
+  it('binds a cached instance to one application after another', async () => {
+    const cached = new Orders();
+    for (let round = 0; round < 2; round++) {
+      const app = await boot({ providers: [{ provide: Orders, scope: Scope.REQUEST, useFactory: () => cached }] });
+      expect(await (await app.resolve(Orders)).pay('7')).toBe(LOCKED[1]);
+      await app.close();
+    }
+  });
+
+  it.each([null, 7, Object.create(null), new Map()])('leaves the result %p as it is', async (result: unknown) => {
+    const app = await boot({ providers: [{ provide: 'other', scope: Scope.REQUEST, useFactory: () => result }] });
+    expect(await app.resolve('other')).toBe(result);
+    expect(Object.getOwnPropertySymbols(Object(result))).toEqual([]);
+    await app.close();
+  });
+
+  it('throws instead of running unlocked in a frozen one', async () => {
+    const provider = { provide: 'orders', scope: Scope.REQUEST, useFactory: () => Object.freeze(new Orders()) };
     const app = await boot({ providers: [provider] });
     await expect((await app.resolve<Orders>('orders')).pay('7')).rejects.toThrow(LockNotBoundError);
     await app.close();

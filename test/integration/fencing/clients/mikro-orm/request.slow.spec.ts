@@ -46,7 +46,7 @@ describe.each(MAJOR_VERSIONS)('a fenced transaction of MikroORM %s', (version) =
     it("applies the request's filters", () =>
       serve(async ({ em, rootManager, Wallet, resolve, currentTransaction, readWallets }) => {
         addFilter(version, em, 'tenant', { id: 1 });
-        for (const [balance, name] of (['Direct', 'Indirect', 'WithRepository'] as const).entries()) {
+        for (const [balance, name] of (['Direct', 'Indirect', 'WithRepository', 'FromFactory'] as const).entries()) {
           const provider = await resolve(name);
           await provider.run(() => currentTransaction(rootManager).nativeUpdate(Wallet, {}, { balance }));
           expect(await readWallets()).toEqual([balance, 100]);

@@ -85,6 +85,13 @@ export async function startApplication(version: Version, setup: Setup, clientUrl
     ),
     Hidden: defineService(core.EntityManager, () => undefined),
   };
+  const FromFactory = defineDirect();
+  const factory = {
+    provide: 'FromFactory',
+    inject: [core.EntityManager],
+    useFactory: (manager: EntityManager) => new FromFactory(manager),
+  };
+  const tokens = { ...services, FromFactory: factory.provide };
   const options = { clientUrl, entities: Object.values(entities), driver: driver.PostgreSqlDriver };
   const imports = [
     await createOrmModule(version, core, setup, options),
@@ -93,7 +100,7 @@ export async function startApplication(version: Version, setup: Setup, clientUrl
       useFactory: ({ em }: { em: EntityManager }) => ({ backend: memory(), transactions: mikroOrmTransactions(em) }),
     }),
   ];
-  const root = createModule({ imports, providers: Object.values(services) });
+  const root = createModule({ imports, providers: [...Object.values(services), factory] });
   const app = await NestFactory.createApplicationContext(root, { abortOnError: false, logger: ['error'] });
   const orm = app.get(core.MikroORM);
   const rootManager = orm.em as EntityManager;
@@ -111,7 +118,7 @@ export async function startApplication(version: Version, setup: Setup, clientUrl
       service,
       currentTransaction,
       sql,
-      resolve: (name: keyof typeof services) => app.resolve<LockedService<unknown>>(services[name], contextId),
+      resolve: (name: keyof typeof tokens) => app.resolve<LockedService<unknown>>(tokens[name], contextId),
       readWallets: async () => (await sql('SELECT balance FROM wallets ORDER BY id')).map(({ balance }) => balance),
       readFirstWallet: async () => (await sql('SELECT balance, version FROM wallets WHERE id = 1'))[0]!,
       runFenced: (manager: EntityManager, work: (tx: EntityManager) => Promise<unknown>) =>
