@@ -52,7 +52,10 @@ describe('the key of a record that was built from a missing value', () => {
     ['claim', (locker, key) => locker.claim(key, claim)],
     ['job', (locker, key) => Promise.resolve().then(() => locker.job(key, every(1_000)))],
   ])('in %s', (name, call) => {
-    it.each(['a:undefined', 'a-undefined-7', 'userundefined', 'a:[object Object]', 'a:[object Promise]'])(
+    // A cache loads such a value each time instead, which `cache-keys.spec.ts` tests.
+    const insideParts = ['refresh', 'invalidate'].includes(name) ? [] : ['a-undefined-7', 'userundefined'];
+
+    it.each(['a:undefined', ...insideParts, 'a:[object Object]', 'a:[object Promise]'])(
       'is refused: %s',
       async (key) => {
         const error = await failure(call(new Fixture({ namespace: 'shop' }).locker, key));

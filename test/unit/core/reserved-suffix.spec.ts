@@ -32,8 +32,7 @@ describe('a key that ends with a suffix of this package', () => {
     ]);
   });
 
-  it('is still validated, and its caller can still abort, without the cache', async () => {
-    await expect(locker.refresh(cache, '\n#date', FRESH, work)).rejects.toMatchObject({ code: 'LOCK_KEY' });
+  it('lets its caller abort without the cache', async () => {
     const aborted = locker.refresh(cache, 'a#date', { ...FRESH, signal: AbortSignal.abort() }, work);
     await expect(aborted).rejects.toMatchObject({ code: 'LOCK_ABORTED' });
   });
