@@ -11,6 +11,7 @@
 
 import { type Reveal, revealAwaits } from '../async-context/async-trace.js';
 import { bindSlots } from '../async-context/context-slot.js';
+import { LockTimeoutError } from '../contract/errors.js';
 import type { InternalLease } from '../lease/internal-lease.js';
 import { findJoinableLease, isAwaitedByHolder } from '../lease/joinable-lease.js';
 import { findLostLease } from '../lease/lost-holder.js';
@@ -53,9 +54,10 @@ class QueuedNestedCall implements PolledCall {
   ) {}
 
   async wait(): Promise<InternalLease | undefined> {
-    const { turn, poller } = this.entry;
+    const { turn, poller, holder } = this.entry;
     const leftQueue = new Promise<undefined>((resolve) => (this.#onLeftQueue = resolve));
     this.#startWarningTimer();
+    const removeLimit = holder.context.limitNestedWait?.(() => this.#timeOutIfBlockedByHolder());
     poller.add(this);
 
     try {
@@ -63,6 +65,7 @@ class QueuedNestedCall implements PolledCall {
     } finally {
       poller.delete(this);
       this.#warningTimer?.cancel();
+      removeLimit?.();
     }
   }
 
@@ -85,6 +88,17 @@ class QueuedNestedCall implements PolledCall {
     if (lease) return isAwaitedByHolder(lease);
     // The call of a holder that has lost its lease leaves the queue in order to throw.
     return findLostLease(locker, holder.storeKey, call.settings) !== undefined;
+  }
+
+  #timeOutIfBlockedByHolder(): void {
+    const { call, holder, queue } = this.entry;
+    // An event has its own limits, and nothing would deliver it again.
+    const handlesEvent = call.eventNumber !== holder.call.eventNumber;
+    if (handlesEvent || !holder.isLive || holder.hasReentrantCalls) return;
+
+    const waitedMs = holder.context.clock.mono() - call.since;
+    const timeout = new LockTimeoutError(waitedMs, { key: holder.storeKey, backend: holder.backend });
+    queue.rejectWaiters(timeout, (waiting) => waiting === call);
   }
 
   #startWarningTimer(): void {

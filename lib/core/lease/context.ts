@@ -76,4 +76,9 @@ export interface LockerContext {
   isClosed(): boolean;
   /** Whether the calling code is in a transaction of the application. LockModule sets it, because it knows the clients. */
   isInTransaction?: (() => boolean) | undefined;
+  /**
+   * Lets fake locks end the wait of a nested call for its holder early. It is called when such a wait begins, and the
+   * function that it returns when the wait ends.
+   */
+  limitNestedWait?: ((tryToEnd: () => void) => () => void) | undefined;
 }

@@ -15,13 +15,14 @@ import { allowDirectCalls } from '../../nest/schedule/direct-calls.js';
 import { EndlessWaits } from './endless-waits.js';
 import { FakeBackend } from './fake-backend.js';
 import type { FakeKeys } from './fake-keys.js';
+import { limitNestedWait } from './hidden-awaits.js';
 import { simulateTimeouts } from './job-timeouts.js';
 
 type Keys = string | readonly string[];
 
 /**
- * The real `Locker` with three changes: ordinary calls never wait for a key that the test marked as busy, the test can
- * make leases get lost, and presets are ignored.
+ * The real `Locker` with four changes: ordinary calls never wait for a key that the test marked as busy, the test can
+ * make leases get lost, presets are ignored, and a nested call soon stops waiting for its holder.
  */
 export class FakeLocker extends Locker {
   constructor(
@@ -34,6 +35,7 @@ export class FakeLocker extends Locker {
     allowDirectCalls(this);
     const probe = getProbe(this);
     setProbe(this, { ...probe, run: this.#wrapRun(probe.run) });
+    probe.context.limitNestedWait = limitNestedWait;
     const endlessWaits = new EndlessWaits();
     fake.onSimulatedWait((key) => {
       for (const { call } of probe.context.findWaiters(new Set([key]))) endlessWaits.check(key, call.settings);
