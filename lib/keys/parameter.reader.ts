@@ -6,6 +6,10 @@ export interface Parameter {
   readonly rest: boolean;
   /** The words in the pattern of a destructured parameter. */
   readonly words?: readonly string[];
+  /** Whether the whole parameter has a default value. */
+  readonly hasDefault: boolean;
+  /** The words in the pattern that have a default value of their own. */
+  readonly wordsWithDefault?: readonly string[];
 }
 
 /**
@@ -49,7 +53,11 @@ function readParameter(tokens: readonly Token[], index: number): Parameter {
   const rest = tokens[index]?.text === '...';
   const start = rest ? index + 1 : index;
   const token = tokens[start];
-  if (token?.kind === 'word') return { name: token.text, rest };
+  const hasDefault = tokens[(token?.closeIndex ?? start) + 1]?.text === '=';
+  if (token?.kind === 'word') return { name: token.text, rest, hasDefault };
+
   const pattern = tokens.slice(start, token?.closeIndex);
-  return { name: undefined, rest, words: pattern.filter(({ kind }) => kind === 'word').map(({ text }) => text) };
+  const words = pattern.filter(({ kind }) => kind === 'word').map(({ text }) => text);
+  const wordsWithDefault = pattern.filter((_, at) => pattern[at + 1]?.text === '=').map(({ text }) => text);
+  return { name: undefined, rest, words, hasDefault, wordsWithDefault };
 }

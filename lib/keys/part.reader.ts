@@ -7,24 +7,41 @@ const ADVICE = {
   forInstance: 'Use a key function to convert it to a string.',
 };
 
+const DEFAULT_VALUE_ADVICE =
+  'The default value of the parameter does not apply, because the key is built before the method runs. ' +
+  'Pass the value, or use a key function with the same default.';
+
 /**
  * Reads the value of one placeholder from the arguments of a call and returns it as an unescaped string.
  *
  * Error messages name the placeholder and the value's type, but never the value.
  *
+ * @param hasDefault Whether the method's signature has a default value for the placeholder.
  * @throws LockKeyError if the value is invalid and could have come from a client. Clients may see this message, so it
- * contains neither the method name nor advice for developers.
+ * does not contain the method name.
  * @throws LockUsageError if only application code can produce such a value. This message goes to the log and names
  * `method`.
  */
-export function readPart(args: readonly unknown[], argument: ResolvedPlaceholder, method: string): string {
+export function readPart(
+  args: readonly unknown[],
+  argument: ResolvedPlaceholder,
+  method: string,
+  hasDefault = false,
+): string {
   const createUsageError = (problem: string, cause?: unknown) =>
     new LockUsageError(`Key part ${argument.text} of ${method} ${problem}`, { cause });
 
+  let value: unknown;
+
   try {
     const start = argument.rest ? args.slice(argument.position) : args[argument.position];
-    return toKeyPart(readPath(start, argument, createUsageError), argument.text, ADVICE, createUsageError);
+    value = readPath(start, argument, createUsageError);
+    return toKeyPart(value, argument.text, ADVICE, createUsageError);
   } catch (error) {
+    if (error instanceof LockKeyError && hasDefault && value === undefined) {
+      throw new LockKeyError(`${error.message} ${DEFAULT_VALUE_ADVICE}`);
+    }
+
     if (error instanceof LockKeyError || error instanceof LockUsageError) throw error;
     // A getter or Proxy threw. Clients cannot send such objects, so this is a usage error.
     throw createUsageError('could not be read.', error);

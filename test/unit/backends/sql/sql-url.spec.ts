@@ -51,6 +51,31 @@ describe('parseServerUrl()', () => {
     });
   });
 
+  it.each([
+    'postgres://u:canary@db',
+    'postgres://u:canary@db:5432',
+    'postgres://u:canary@db:5432/',
+    ' POSTGRESQL://u:canary@db\r\n',
+    'postgres://u:canary@db?sslmode=require',
+    'postgres://u:canary@db/?dbname=canary',
+    'postgres://[::1]',
+    'postgres://u:canary@/?host=/run/postgresql',
+    'mysql://u:canary@db:3306',
+    'mariadb://db/',
+  ])('says that %j has no database', (url) => {
+    expect(() => parseServerUrl(url)).toThrow(/has no database\. .*after the host/);
+    expect(() => parseServerUrl(url)).not.toThrow('canary');
+  });
+
+  it.each([
+    ['postgres://u:12?canary@db/shop', 'Percent-encode'],
+    ['postgres://u:12#canary@db', 'Percent-encode'],
+    ['postgres://db:5432:shop', 'not a valid database URL'],
+    ['postgres://', 'not a valid database URL'],
+  ])('names another cause for %s', (url, cause) => {
+    expect(() => parseServerUrl(url)).toThrow(cause);
+  });
+
   it.each(['sqlite:x.db', 'redis://h', 'x', ''])('returns undefined for %p', (url) => {
     expect(parseServerUrl(url)).toBeUndefined();
   });
