@@ -205,8 +205,10 @@ describe('@Locked on the instances of a scoped factory', () => {
   });
 
   it.each([null, 7, Object.create(null), new Map()])('leaves the result %p as it is', async (result: unknown) => {
-    const app = await boot({ providers: [{ provide: 'other', scope: Scope.REQUEST, useFactory: () => result }] });
-    expect(await app.resolve('other')).toBe(result);
+    const other = { provide: 'other', scope: Scope.REQUEST, useFactory: () => result };
+    const consumer = { provide: 'consumer', inject: ['other'], useFactory: (value: unknown) => ({ value }) };
+    const app = await boot({ providers: [other, consumer] });
+    expect((await app.resolve<{ value: unknown }>('consumer')).value).toBe(result);
     expect(Object.getOwnPropertySymbols(Object(result))).toEqual([]);
     await app.close();
   });
