@@ -83,7 +83,7 @@ module.exports = {
         `${CORE}(${CORE_LAYERS.slice(0, index + 1).join('|')})/`,
         // Operators read the stored formats of jobs. See "Source layout" in docs/internals/architecture.md.
         ...(layer === 'operations'
-          ? [`${CORE}recipes/jobs/records/job[-.](record|status|facts\\.repository)\\.ts$`]
+          ? [`${CORE}recipes/jobs/records/job[-.](record|status|facts(\\.repository)?)\\.ts$`]
           : []),
         ...npm('ms'),
       ]),

@@ -1,7 +1,7 @@
 /* Judges the health of a job, without I/O. The dashboard and the command line only display the result. */
 
 import type { JobFacts } from '../recipes/jobs/records/job-facts.js';
-import type { JobRecordSnapshot } from '../recipes/jobs/records/job-record.repository.js';
+import type { JobRecord } from '../recipes/jobs/records/job-record.js';
 import { findPeriodMs, type JobStatus } from '../recipes/jobs/records/job.status.js';
 import { createJobState, type JobState, type JobStateCode } from './job-state.js';
 import type { LockInfo } from './lock-info.js';
@@ -12,7 +12,9 @@ const OVERDUE_AFTER_MS = 5_000;
 const REMOVED_JOB_ADVICE = 'If you have removed this job, call forgetJob() or run the command forget-job.';
 
 /** What is known about a job at the backend's time `now`. */
-export interface JobEvidence extends Pick<JobRecordSnapshot, 'record' | 'now'> {
+export interface JobEvidence {
+  readonly now: number;
+  readonly record: JobRecord;
   readonly facts: JobFacts;
   readonly status: JobStatus;
   /** The job's lock, if it was read while the backend had this record. */
