@@ -80,11 +80,11 @@ export const PROJECTS = {
     needs: [...SQL, 'mysql', 'tools/clients', 'tools/mikro-orm-7.1', 'tools/typeorm-0.3', ...PRISMA],
     versions: CLIENTS,
   },
-  kafka: { command: 'test:extras', tags: ['kafka'], needs: ['kafka', 'redis'] },
+  kafka: { command: 'test:extras', tags: ['kafka'], needs: ['kafka', 'redis', 'postgres'] },
   mongodb: {
     command: 'test:extras',
     tags: ['mongodb'],
-    needs: ['mongodb', ...BACKENDS, 'gcc', 'faketime'],
+    needs: ['mongodb', ...BACKENDS, 'rabbitmq', 'gcc', 'faketime'],
     serial: 'always',
   },
   cassandra: {
