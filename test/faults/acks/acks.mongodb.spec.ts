@@ -25,6 +25,7 @@ async function open() {
   await Event.init();
 
   const other = await mongoose.createConnection(server.url, { dbName: 'events' }).asPromise();
+  const getSession = (): ClientSession => currentTransaction(connection);
   const admin = other.getClient().db('admin');
   const failNext = (command: string, failure: object) =>
     admin.command({
@@ -39,7 +40,7 @@ async function open() {
     insert: (_id: string) => Event.create({ _id }),
     async failCommit() {
       // The server leaves the transaction open after a fail point, and the next holder would wait for it.
-      const { id } = currentTransaction(connection) as ClientSession;
+      const { id } = getSession();
       await admin.command({ killSessions: [id] });
       await failNext('commitTransaction', { errorCode: 8, errorLabels: [] });
     },

@@ -28,7 +28,9 @@ afterEach(() => jest.restoreAllMocks());
 async function startExample(stack: AsyncDisposableStack) {
   const [code = ''] = await readCodeBlocks('docs/integrations/bullmq.md', 'Update a job after its transaction');
   const { PaymentsProcessor } = await importCode<{ PaymentsProcessor: Type<Processor> }>(code);
-  const store = stack.adopt(await open('TypeORM'), async (opened) => void (await opened.close()));
+  const store = stack.adopt(await open('TypeORM'), async (opened) => {
+    await opened.close();
+  });
   await store.failNextPayment();
 
   const connection = { url: redis.url };
@@ -68,7 +70,7 @@ describe('the example of the BullMQ page, after a failed COMMIT', () => {
 
     const id = randomUUID();
     await queue.add('pay', { id });
-    const job = (await worker.getNextJob('token'))!;
+    const job = await worker.getNextJob('token');
     await expect(processor.processManually(job, 'token')).rejects.toThrow('COMMIT has failed.');
     expect(await job.getState()).toBe('active');
 

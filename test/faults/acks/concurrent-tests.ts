@@ -17,6 +17,6 @@ export function useConcurrentTests(): DeclareTest {
 
   return (name, body) => {
     const index = bodies.push(body) - 1;
-    it(name, () => runs[index]);
+    it(name, async () => await runs[index]);
   };
 }

@@ -29,7 +29,9 @@ it('the example of the Kafka page commits no offset after a failed COMMIT, and s
   const [code = ''] = await readCodeBlocks('docs/integrations/kafka.md', 'Commit offsets after the transaction');
   const { PaymentsController } = await importCode<{ PaymentsController: Type }>(code);
   await using stack = new AsyncDisposableStack();
-  const store = stack.adopt(await open('TypeORM'), async (opened) => void (await opened.close()));
+  const store = stack.adopt(await open('TypeORM'), async (opened) => {
+    await opened.close();
+  });
   await store.failNextPayment();
 
   const client = { brokers: [broker.url], logLevel: logLevel.NOTHING, retry: { retries: 10 } };

@@ -92,7 +92,7 @@ async function openRegistered(name: string, url: string): Promise<SqlClient> {
   const { transactions, close } = await openClient(name, url, 3);
   return {
     options: { transactions },
-    query: async (sql) => await transactions.query(currentTransaction(transactions.client as object), sql),
+    query: async (sql) => await transactions.query(currentTransaction(transactions.client) as object, sql),
     close,
   };
 }
