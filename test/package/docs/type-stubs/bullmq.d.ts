@@ -3,6 +3,8 @@ export declare class Job<T = any> {
   data: T;
   token?: string;
   moveToDelayed(timestamp: number, token?: string): Promise<void>;
+  moveToCompleted(returnValue: unknown, token: string, fetchNext?: boolean): Promise<unknown>;
+  updateData(data: T): Promise<void>;
 }
 
 export declare class Queue<T> {
