@@ -37,6 +37,7 @@ async function open() {
   return {
     options: { transactions: mongooseTransactions(connection) },
     failNext,
+    getSession,
     insert: (_id: string) => Event.create({ _id }),
     async failCommit() {
       // The server leaves the transaction open after a fail point, and the next holder would wait for it.
@@ -71,6 +72,18 @@ describe('an ack in a transaction of Mongoose', () => {
     await using consumer = await start(store, async ({ id, count, ack }) => {
       await store.insert(id);
       if (count === 1) await store.failNext('commitTransaction', TRANSIENT);
+      ack();
+    });
+    const id = await consumer.send();
+    expect(await consumer.finish()).toEqual(ackedAfter(2));
+    expect(await store.has(id)).toBe(true);
+  });
+
+  it('requeues the event if its session ends, as it does when the client closes', async () => {
+    const store = await open();
+    await using consumer = await start(store, async ({ id, count, ack }) => {
+      await store.insert(id);
+      if (count === 1) await store.getSession().endSession();
       ack();
     });
     const id = await consumer.send();
