@@ -3,6 +3,7 @@
  * why the result is incomplete.
  */
 
+import { unescape } from 'node:querystring';
 import { isLockError } from '../core/contract/errors.js';
 import { hasUpperCaseId, lowerCaseIds } from '../core/keys/id-case.js';
 import type { Locker } from '../core/locker.js';
@@ -74,4 +75,16 @@ export async function warnAboutOtherNamespaces(locker: Locker, fullKey: string, 
   const isRepeated = fullKey === `${similar.key.slice(0, -key.length)}${similar.key}`;
   const advice = isRepeated ? `Pass the key without its namespace: ${quote(key)}.` : 'Check --namespace.';
   output.warn(`${quote(similar.key)} is in use, but this command uses ${quote(fullKey)}. ${advice}`);
+}
+
+/** Warns if a key is in use that matches once its `%XX` escapes are decoded, which suggests that a value was typed as it is. */
+export async function warnAboutEscapes(
+  locker: Locker,
+  matches: (decodedKey: string) => boolean,
+  output: Output,
+): Promise<void> {
+  const { locks } = await locker.list();
+  const similar = locks.find(({ key }) => !matches(key) && matches(unescape(key)));
+  if (similar)
+    output.warn(`${quote(similar.key)} is in use. A key template escapes characters such as ":" in its values.`);
 }

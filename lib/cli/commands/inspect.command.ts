@@ -1,7 +1,13 @@
 import { JSON_FLAG } from '../arguments.js';
 import type { Command } from '../command.js';
 import { EXIT } from '../exit-codes.js';
-import { addClaim, findKeyInUse, getResultExitCode, warnAboutOtherNamespaces } from '../lock-results.js';
+import {
+  addClaim,
+  findKeyInUse,
+  getResultExitCode,
+  warnAboutEscapes,
+  warnAboutOtherNamespaces,
+} from '../lock-results.js';
 import { printChains, printGaps, printLockDetails } from '../output/lock-views.js';
 import { styled } from '../output/output.js';
 import { Target } from '../target.js';
@@ -28,11 +34,15 @@ export const inspect: Command = {
         stdout.line(styled('dim', `Lock in ${target.describe()}`));
         stdout.line();
         printLockDetails(stdout, lock);
-        printChains(stdout, lock.chains);
+        printChains(stdout, lock.chains, [lock]);
         printGaps(stdout, lock.gaps);
       }
 
-      if (lock.state === 'free') await warnAboutOtherNamespaces(locker, lock.key, stderr);
+      if (lock.state === 'free') {
+        await warnAboutOtherNamespaces(locker, lock.key, stderr);
+        await warnAboutEscapes(locker, (decoded) => decoded === lock.key, stderr);
+      }
+
       return getResultExitCode(lock);
     });
   },

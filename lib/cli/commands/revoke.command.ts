@@ -5,9 +5,10 @@ import { JSON_FLAG } from '../arguments.js';
 import type { Command } from '../command.js';
 import { CliError } from '../errors.js';
 import { EXIT } from '../exit-codes.js';
-import { addClaim, findBackendGap, findKeyInUse, warnAboutOtherNamespaces } from '../lock-results.js';
+import { addClaim, findBackendGap, findKeyInUse, warnAboutEscapes, warnAboutOtherNamespaces } from '../lock-results.js';
 import {
   describeGap,
+  describeOtherKeys,
   describeProcess,
   describeState,
   printChains,
@@ -22,6 +23,9 @@ import { waitUntilEnded } from '../revoke/wait-until-ended.js';
 import { Target } from '../target.js';
 
 type Result = Omit<RevokeResult, 'outcome'> & { readonly outcome: RevokeResult['outcome'] | 'declined' };
+
+const WAITING_HOLDER_WARNING =
+  'This holder is itself waiting. Revoking does not end that wait: a nested call still runs its method when it gets its key, and the revoked call fails only afterwards.';
 
 export const revoke: Command = {
   operands: '<key>',
@@ -74,18 +78,25 @@ export const revoke: Command = {
       output.line(styled('dim', `Lock in ${target.describe()}`));
       output.line();
       printLockDetails(output, lock);
-      printChains(output, lock.chains);
+      printChains(output, lock.chains, [lock]);
       printGaps(output, lock.gaps);
       output.line();
-      if (lock.state === 'free') await warnAboutOtherNamespaces(locker, lock.key, stderr);
+
+      if (lock.state === 'free') {
+        await warnAboutOtherNamespaces(locker, lock.key, stderr);
+        await warnAboutEscapes(locker, (decoded) => decoded === lock.key, stderr);
+      }
 
       const holder = selectHolder(lock, request);
       let result: Result = { key: lock.key, outcome: getOutcomeWithoutHolder(lock), holder, freeInMs: undefined };
       if (holder) {
+        if (holder.waitsFor.length > 0) output.paragraph(WAITING_HOLDER_WARNING, 'yellow');
+        // The given ID can stand for fewer readers than the current one.
+        const id = request.id ?? holder.id;
         const question = `Revoke the lease of ${describeProcess(holder)}, on ${quote(lock.key)}?`;
-        const isConfirmed = args.isSet('yes') || (await confirmRevocation(question, `--id ${holder.id}`));
+        const isConfirmed = args.isSet('yes') || (await confirmRevocation(question, `--id ${id}`));
         result = isConfirmed
-          ? await locker.revoke(key, { id: holder.id, reason: request.reason })
+          ? await locker.revoke(key, { id, reason: request.reason })
           : { ...result, outcome: 'declined' };
       }
 
@@ -96,7 +107,7 @@ export const revoke: Command = {
       }
 
       const isRevoked = result.outcome === 'revoked' || result.outcome === 'requested';
-      const otherKeys = result.holder?.otherKeys?.map(quote).join(', ');
+      const otherKeys = result.holder && describeOtherKeys(result.holder, quote);
 
       if (isRevoked && otherKeys) {
         output.paragraph(`The same call keeps ${otherKeys} until it ends. If it hangs, revoke each key.`, 'yellow');
@@ -122,7 +133,11 @@ function getOutcomeWithoutHolder({ unknownHolders }: LockInspection): Result['ou
   return unknownHolders > 0 ? 'unknownHolder' : 'notHeld';
 }
 
-function describeResult({ key, outcome, freeInMs = 0 }: Result): string {
+function describeResult({ key, outcome, freeInMs = 0, hasNewerReaders }: Result): string {
+  if (hasNewerReaders) {
+    return `Nothing was revoked: newer readers have joined this grant, and would lose their leases too. Inspect ${quote(key)} again, and revoke the new ID.`;
+  }
+
   const release = freeInMs === 0 ? 'has stopped blocking it' : `stops blocking it within ${formatDuration(freeInMs)}`;
 
   switch (outcome) {

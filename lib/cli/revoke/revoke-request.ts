@@ -1,4 +1,5 @@
 import { hostname } from 'node:os';
+import { isSameGrant } from '../../core/operations/holder-id.js';
 import type { HolderInfo, LockInfo } from '../../core/operations/lock-info.js';
 import { quote } from '../../core/util/record-text.js';
 import { MAX_REASON_LENGTH } from '../../core/operations/operations.options.js';
@@ -38,7 +39,8 @@ export function parseRevokeRequest(args: Arguments): RevokeRequest {
  */
 export function selectHolder({ key, holders }: LockInfo, { token, id }: RevokeRequest): HolderInfo | undefined {
   const matching = holders.filter(
-    (holder) => (id === undefined || holder.id === id) && (token === undefined || BigInt(holder.token) === token),
+    (holder) =>
+      (id === undefined || isSameGrant(holder.id, id)) && (token === undefined || BigInt(holder.token) === token),
   );
   if (matching.length <= 1) return matching[0];
   const ids = matching.map((holder) => holder.id).join(', ');

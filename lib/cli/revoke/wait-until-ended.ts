@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Locker } from '../../core/locker.js';
+import { isSameGrant } from '../../core/operations/holder-id.js';
 import type { HolderInfo, LockInspection } from '../../core/operations/lock-info.js';
 import { CliError } from '../errors.js';
 import { EXIT } from '../exit-codes.js';
@@ -39,7 +40,7 @@ export async function waitUntilEnded(
 }
 
 async function isBlocking(locker: Locker, lock: LockInspection, { id, mode, token }: HolderInfo): Promise<boolean> {
-  if (lock.holders.some((holder) => holder.id === id)) return true;
+  if (lock.holders.some((holder) => isSameGrant(holder.id, id))) return true;
   if (lock.unknownHolders === 0 || mode === 'shared') return false;
   // The heartbeat can drop the grant before the backend does. A new holder has a larger token.
   const holds = (await locker.backend.inspect?.(lock.key)) ?? [];

@@ -1,7 +1,7 @@
 /* Combines the heartbeats of all processes with what the backend stores for a key. */
 
 import type { StoredHold } from '../contract/backend.js';
-import { findOtherKeys } from './call-keys.js';
+import { countOtherKeys, findOtherKeys } from './call-keys.js';
 import {
   type HeartbeatRecord,
   type ReportedHolder,
@@ -9,6 +9,7 @@ import {
   SILENT_AFTER_MS,
 } from './heartbeat/heartbeat-record.js';
 import type { StoredHeartbeat } from './heartbeat/heartbeat-slots.js';
+import { formatHolderId, isSameGrant } from './holder-id.js';
 import type { HolderInfo, LockInfo, ProcessInfo, WaiterInfo } from './lock-info.js';
 
 /** One entry of a heartbeat (a holder or a wait), together with the heartbeat and the process that it comes from. */
@@ -102,7 +103,10 @@ export function toLockInfo(
 }
 
 export function toHolderInfo({ entry, record, process }: Report<ReportedHolder>, now: number): HolderInfo {
-  const { id, token, mode, permits, role, method, label, count, since, waitsFor = [], revoke, endsAt } = entry;
+  const { token, mode, permits, role, method, label, count, since, waitsFor = [], lastReader, endsAt } = entry;
+  const id = formatHolderId(entry.id, lastReader);
+  const command = lastReader === undefined ? undefined : record.commands?.find((each) => isSameGrant(each.id, id));
+  const revoke = entry.revoke ?? command?.reason;
   return {
     ...process,
     ...{ id, token, mode, permits, role, method, label },
@@ -111,6 +115,7 @@ export function toHolderInfo({ entry, record, process }: Report<ReportedHolder>,
     ageMs: Math.max(0, now - since),
     waitsFor: process.isSilent ? [] : waitsFor,
     otherKeys: findOtherKeys(entry, record.holders),
+    otherKeyCount: countOtherKeys(entry, record.holders),
     revocation: revoke === undefined ? undefined : { reason: revoke, isConfirmed: endsAt !== undefined },
   };
 }

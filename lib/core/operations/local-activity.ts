@@ -5,14 +5,12 @@ import type { Waiter } from '../queue/waiter-list.js';
 import type { KeyQueue } from '../queue/key-queue.js';
 import type { Clock } from '../time/clock.js';
 import { groupByCall } from './call-keys.js';
-import type { HeartbeatRecord, ReportedHolder, ReportedWait, RevokeCommand } from './heartbeat/heartbeat-record.js';
+import type { HeartbeatRecord, ReportedHolder, ReportedWait } from './heartbeat/heartbeat-record.js';
+import { type Grant, LocalGrants } from './local-grants.js';
 
 /** Longer names are cut, so that they leave room for other entries. */
 const MAX_NAME_LENGTH = 100;
-const MAX_AWAITED_KEYS = 8;
-
-/** The leases of one grant, oldest first. Only the readers of a read lock share a grant. */
-type Grant = readonly [HeldLease, ...HeldLease[]];
+export const MAX_AWAITED_KEYS = 8;
 
 /** The callers that wait in one local queue, oldest first. */
 interface Wait {
@@ -21,17 +19,16 @@ interface Wait {
 }
 
 /**
- * Describes the leases and waiters of one Locker as a heartbeat record, and revokes its leases on request. It reads the
- * local queues on demand, so locking does no extra work.
+ * Describes the leases and waiters of one Locker as a heartbeat record. It reads the local queues on demand, so locking
+ * does no extra work.
  */
 export class LocalActivity {
-  readonly #grantIds = new WeakMap<object, string>();
+  readonly grants: LocalGrants;
   /**
    * The number of each call with several locks, by its oldest lease. The number stays the same between heartbeats,
    * because a changed entry would have to be written again (see `heartbeat/page-layout.ts`).
    */
   readonly #callNumbers = new WeakMap<HeldLease, number>();
-  #grantCount = 0;
   #callCount = 0;
   #sequence = 0;
 
@@ -40,7 +37,9 @@ export class LocalActivity {
     private readonly instance: string,
     private readonly clock: Clock,
     private readonly getQueues: () => readonly KeyQueue[],
-  ) {}
+  ) {
+    this.grants = new LocalGrants(lockerId, clock, () => this.leases);
+  }
 
   get isIdle(): boolean {
     return this.getQueues().length === 0;
@@ -63,7 +62,7 @@ export class LocalActivity {
   createRecord(at: number, minAgeMs = 0): HeartbeatRecord {
     const now = this.clock.mono();
     const toBackendTime = (mono: number): number => Math.round(at + mono - now);
-    const grants = this.#getGrants().filter(([{ grantedAt }]) => grantedAt <= now - minAgeMs);
+    const grants = this.grants.list().filter(([{ grantedAt }]) => grantedAt <= now - minAgeMs);
     const waits = this.#getWaits(now - minAgeMs);
     const awaitedKeys = findAwaitedKeys(waits);
     const calls = this.#numberCalls(grants.flat());
@@ -77,34 +76,9 @@ export class LocalActivity {
       at,
       omitted: 0,
       holders: grants.map((grant) => this.#describeGrant(grant, awaitedKeys, calls.get(grant[0]), toBackendTime)),
-      waits: waits.map(({ key, waiters }): ReportedWait => {
-        const [{ settings, since }] = waiters;
-        return { key, ...describeCall(settings), count: waiters.length, since: toBackendTime(since) };
-      }),
+      waits: waits.flatMap((wait) => describeWait(wait, toBackendTime)).sort((a, b) => a.since - b.since),
+      declined: this.grants.getDeclined(),
     };
-  }
-
-  /**
-   * Revokes the grant with this ID, if it still exists.
-   *
-   * @returns the longest time until the grant stops blocking its key
-   */
-  revoke(id: string, reason: string): number | undefined {
-    const grant = this.#getGrants().find(([lease]) => this.#grantIds.get(lease.grant) === id);
-    if (!grant) return undefined;
-    for (const lease of grant) lease.revokeGracefully(reason);
-    return Math.max(0, grant[0].heldUntil - this.clock.mono());
-  }
-
-  /** Executes the commands whose grants still exist. */
-  revokeAll(commands: readonly RevokeCommand[]): void {
-    if (commands.length === 0) return;
-    const reasons = new Map<string | undefined, string>(commands.map(({ id, reason }) => [id, reason]));
-
-    for (const lease of this.leases) {
-      const reason = reasons.get(this.#grantIds.get(lease.grant));
-      if (reason !== undefined) lease.revokeGracefully(reason);
-    }
   }
 
   /** Gives the leases of one call the same number. A call with a single lease gets none. */
@@ -121,28 +95,15 @@ export class LocalActivity {
     return numbers;
   }
 
-  #getGrants(): Grant[] {
-    const grants = new Map<object, [HeldLease, ...HeldLease[]]>();
-
-    for (const lease of this.leases.sort((a, b) => a.grantedAt - b.grantedAt)) {
-      const grant = grants.get(lease.grant);
-      if (grant) grant.push(lease);
-      else grants.set(lease.grant, [lease]);
-    }
-
-    return [...grants.values()];
-  }
-
   /**
    * Returns the waits that began by the monotonic time `latest`. Standbys, which wait to take over from a leader or a
    * job, are left out: they wait for as long as the leader or the job runs, and a standby process should write nothing.
    */
   #getWaits(latest: number): Wait[] {
-    const waits = this.getQueues().flatMap((queue): Wait[] => {
+    return this.getQueues().flatMap((queue): Wait[] => {
       const [oldest, ...others] = queue.waitingCallers.filter(({ settings }) => !settings.isStandby);
       return oldest && oldest.since <= latest ? [{ key: queue.storeKey, waiters: [oldest, ...others] }] : [];
     });
-    return waits.sort((a, b) => a.waiters[0].since - b.waiters[0].since);
   }
 
   #describeGrant(
@@ -163,7 +124,8 @@ export class LocalActivity {
       permits,
       count: grant.length,
       since: toBackendTime(lease.grantedAt),
-      id: this.#getGrantId(lease.grant),
+      id: this.grants.getId(grant),
+      lastReader: lease.isReadLock ? this.grants.numberReaders(grant) : undefined,
       token: String(lease.token),
       block: [String(hold.first), hold.count],
       leaseMs: Math.ceil(lease.lengthMs),
@@ -173,15 +135,6 @@ export class LocalActivity {
       revoke: revocationReason,
       endsAt: revocationReason === undefined ? undefined : toBackendTime(lease.heldUntil),
     };
-  }
-
-  #getGrantId(grant: object): string {
-    let id = this.#grantIds.get(grant);
-    if (id === undefined) {
-      this.#grantIds.set(grant, (id = `${this.lockerId.slice(0, 8)}-${String(++this.#grantCount)}`));
-    }
-
-    return id;
   }
 }
 
@@ -213,6 +166,20 @@ function getWaitsFor(grant: Grant, awaitedKeys: AwaitedKeys): string[] | undefin
 
   const keys = new Set(grant.flatMap(({ call }) => [...(awaitedKeys.get(call) ?? [])]));
   return [...keys].slice(0, MAX_AWAITED_KEYS);
+}
+
+/** Returns one entry for each method or label whose callers wait in the queue. */
+function describeWait({ key, waiters }: Wait, toBackendTime: (mono: number) => number): ReportedWait[] {
+  const entries = new Map<string, ReportedWait>();
+
+  for (const { settings, since } of waiters) {
+    const { mode, method, label, permits } = describeCall(settings);
+    const name = JSON.stringify([method, label]);
+    const { count = 0, since: oldest = toBackendTime(since) } = entries.get(name) ?? {};
+    entries.set(name, { key, mode, method, label, permits, count: count + 1, since: oldest });
+  }
+
+  return [...entries.values()];
 }
 
 function describeCall({ mode, method, label, permits }: Settings): Omit<ReportedWait, 'key' | 'count' | 'since'> {

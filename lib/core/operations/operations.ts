@@ -47,7 +47,7 @@ export class Operations {
     const local = new LocalActivity(lockerId, instance, clock, getQueues);
     const getProblem = (): string | undefined => (heartbeat ? this.#heartbeats.problem : '`heartbeat` is false.');
     this.inspector = new Inspector(client, clock, slots, local, getProblem);
-    this.revoker = new Revoker(client, clock, slots, local, this.inspector);
+    this.revoker = new Revoker(client, clock, slots, local.grants, this.inspector);
 
     const log = logger && new IncidentLog(logger, clock, this.inspector);
     this.jobs = new JobDirectory(client, clock, this.inspector, (error) =>
@@ -60,7 +60,7 @@ export class Operations {
         lockerId,
         createRecord: (at) => local.createRecord(at, HEARTBEAT_INTERVAL_MS),
         getMaxLength: () => getMaxRecordLength(client.backend),
-        revoke: (commands) => local.revokeAll(commands),
+        revoke: (commands) => local.grants.revokeAll(commands),
         onPageFailure: (error) =>
           log?.logReportingFailure('Some locks of this process cannot be listed or revoked.', error),
       });

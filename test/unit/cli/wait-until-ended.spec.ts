@@ -15,3 +15,13 @@ it('does not mistake a grant that ends during the check for a new holder', async
   };
   expect(await waitUntilEnded(operator, 'a', grant!, 10_000)).toMatchObject({ state: 'free' });
 });
+
+it('keeps waiting for a read lock of which only one reader has ended', async () => {
+  const locker = new Locker(new MemoryBackend());
+  await locker.acquire('a', { mode: 'shared' });
+  const second = await locker.acquire('a', { mode: 'shared' });
+  const [grant] = (await locker.inspect('a')).holders;
+  await second.release();
+  expect(await waitUntilEnded(locker, 'a', grant!, 0)).toBeUndefined();
+  await locker.close({ drain: 0 });
+});

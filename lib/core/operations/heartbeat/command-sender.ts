@@ -8,6 +8,7 @@ import { LockBackendError } from '../../contract/errors.js';
 import type { Clock } from '../../time/clock.js';
 import { exponentialDelay, jittered, sleep } from '../../time/retry.js';
 import { toAsciiJson } from '../../util/record-text.js';
+import { isSameGrant } from '../holder-id.js';
 import {
   getRecordTtlMs,
   HEARTBEAT_INTERVAL_MS,
@@ -84,10 +85,10 @@ export class CommandSender {
   /** Settles a request whose grant is no longer reported, or already has a command. */
   #settleIfNeedless(request: Request, record: HeartbeatRecord | undefined): boolean {
     // With pages, the slot lists only some of the grants, so the grant is assumed to exist. If it has ended, the
-    // command does no harm.
+    // holder declines the command.
     const mayBeReported =
       record?.locker === request.locker &&
-      (record.pages !== undefined || record.holders.some(({ id }) => id === request.id));
+      (record.pages !== undefined || record.holders.some(({ id }) => isSameGrant(id, request.id)));
     if (mayBeReported && !isRevoked(record, request.id)) return false;
 
     this.#requests.delete(request);

@@ -49,6 +49,8 @@ export type ReportedWait = ReportedCall;
 
 export interface ReportedHolder extends ReportedCall {
   readonly id: string;
+  /** The number of the newest reader of a read lock. See `holder-id.ts`. */
+  readonly lastReader?: number | undefined;
   readonly token: string;
   /** The hold's block of fencing tokens: the first token, and the number of tokens. */
   readonly block: readonly [string, number];
@@ -66,9 +68,18 @@ export interface ReportedHolder extends ReportedCall {
 export type Entry = ReportedHolder | ReportedWait;
 
 export interface RevokeCommand {
+  /** The `id` of the holder, as it was listed. */
   readonly id: string;
   readonly reason: string;
 }
+
+export type DeclineCause = 'ended' | 'newerReaders';
+
+/**
+ * A command that the holder has read, and that has changed nothing. It is shorter than the command, so that a slot has
+ * room to decline all commands that it had room for.
+ */
+export type DeclinedCommand = readonly [id: string, cause: DeclineCause];
 
 export interface PageSummary {
   readonly count: number;
@@ -97,17 +108,19 @@ export interface HeartbeatRecord extends Activity {
   readonly omitted: number;
   /** Set if the entries do not fit into the slot. The pages then have all of them. */
   readonly pages?: PageSummary | undefined;
-  /** The commands that other processes have added to a record with pages. */
+  /** The commands that other processes have added, unless they are in the holder's entry. */
   readonly commands?: readonly RevokeCommand[] | undefined;
+  /** Newest first. */
+  readonly declined?: readonly DeclinedCommand[] | undefined;
 }
 
 export function isHolder(entry: Entry): entry is ReportedHolder {
   return 'id' in entry;
 }
 
-/** Identifies a grant or a local queue within one Locker. */
+/** Identifies a grant, or the callers of one method in a local queue, within one Locker. */
 export function getEntryId(entry: Entry): string {
-  return isHolder(entry) ? entry.id : `${entry.mode} ${String(entry.permits)} ${entry.key}`;
+  return isHolder(entry) ? entry.id : JSON.stringify([entry.key, entry.mode, entry.permits, entry.method, entry.label]);
 }
 
 /**
@@ -118,7 +131,9 @@ export function fitRecord(record: HeartbeatRecord, maxLength: number): Heartbeat
   const total = record.holders.length + record.waits.length;
   const holders: ReportedHolder[] = [];
   const waits: ReportedWait[] = [];
-  let room = maxLength * (1 - COMMAND_RESERVE) - toAsciiJson({ ...record, holders, waits, omitted: total }).length;
+  const declined: DeclinedCommand[] = [];
+  const fitted = { ...record, holders, waits, declined: record.declined && declined };
+  let room = maxLength * (1 - COMMAND_RESERVE) - toAsciiJson({ ...fitted, omitted: total }).length;
   const addIfFits = <Entry extends object>(list: Entry[], entry: Entry): boolean => {
     const length = toAsciiJson(entry).length + 1;
     if (length > room) return false;
@@ -127,7 +142,9 @@ export function fitRecord(record: HeartbeatRecord, maxLength: number): Heartbeat
     return true;
   };
 
-  // `revoke()` is waiting for these confirmations, so they come first, if necessary without their reason.
+  // `revoke()` is waiting for these answers, so they come first. A confirmation can do without its reason.
+  for (const command of record.declined ?? []) addIfFits(declined, command);
+
   for (const holder of record.holders.filter(({ revoke }) => revoke !== undefined).slice(0, MAX_SLOT_ENTRIES)) {
     if (!addIfFits(holders, holder)) addIfFits(holders, { ...holder, revoke: '' });
   }
@@ -138,7 +155,7 @@ export function fitRecord(record: HeartbeatRecord, maxLength: number): Heartbeat
     if (wait) addIfFits(waits, wait);
   }
 
-  return { ...record, holders, waits, omitted: record.omitted + total - holders.length - waits.length };
+  return { ...fitted, omitted: record.omitted + total - holders.length - waits.length };
 }
 
 /** The record's time to live. A dead holder stays visible for as long as its lease blocks the key. */
@@ -170,6 +187,7 @@ const CALL_FIELDS: Fields<ReportedCall> = {
 const HOLDER_FIELDS: Fields<ReportedHolder> = {
   ...CALL_FIELDS,
   id: isText,
+  lastReader: optional(isCount),
   token: isToken,
   block: (value) => Array.isArray(value) && isToken(value[0]) && Number.isSafeInteger(value[1]),
   leaseMs: isNumber,
@@ -196,4 +214,5 @@ const RECORD_FIELDS: Fields<HeartbeatRecord> = {
   waits: listOf((value) => isEntry(value) && !isHolder(value)),
   pages: optional(objectOf(PAGE_SUMMARY_FIELDS)),
   commands: optional(listOf(objectOf(COMMAND_FIELDS))),
+  declined: optional(listOf(listOf(isText))),
 };

@@ -5,6 +5,7 @@
  */
 
 import { toAsciiJson } from '../../util/record-text.js';
+import { parseHolderId } from '../holder-id.js';
 import type { HeartbeatRecord, RevokeCommand } from './heartbeat-record.js';
 
 /** Returns the commands that the holder has not confirmed. */
@@ -17,9 +18,10 @@ export function getCommands({ holders, commands = [] }: HeartbeatRecord): Revoke
 
 /** Whether the slot has a command or a confirmation for this grant. */
 export function isRevoked({ holders, commands = [] }: HeartbeatRecord, id: string): boolean {
+  const { grantId } = parseHolderId(id);
   return (
     commands.some((command) => command.id === id) ||
-    holders.some((holder) => holder.id === id && holder.revoke !== undefined)
+    holders.some((holder) => holder.id === grantId && holder.revoke !== undefined)
   );
 }
 
@@ -52,10 +54,16 @@ export function addShortenedCommand(
 }
 
 function insert(record: HeartbeatRecord, { id, reason }: RevokeCommand): HeartbeatRecord {
-  if (record.pages) return { ...record, commands: [...(record.commands ?? []), { id, reason }] };
+  // The answer to an earlier command must not be taken for the answer to this one.
+  const declined = record.declined?.filter(([declinedId]) => declinedId !== id);
+
+  // A command in an entry could not say which readers it applies to.
+  if (record.pages || parseHolderId(id).lastReader !== undefined) {
+    return { ...record, declined, commands: [...(record.commands ?? []), { id, reason }] };
+  }
 
   const holders = record.holders.map((holder) => (holder.id === id ? { ...holder, revoke: reason } : holder));
-  return { ...record, holders };
+  return { ...record, declined, holders };
 }
 
 /** Makes room by removing an entry that is also on a page. An entry with a command stays. */

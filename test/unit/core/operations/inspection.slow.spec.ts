@@ -36,7 +36,10 @@ describe('list() and inspect()', () => {
         ...{ mode: 'exclusive', token: String(call.lease?.token), ageMs: 2_600, heartbeatAgeMs: 600, isSilent: false },
       },
     ]);
-    expect(lock.waiters).toMatchObject([{ instance: 'waiter', method: 'Accounts.credit', count: 2 }]);
+    expect(lock.waiters).toMatchObject([
+      { instance: 'waiter', method: 'Accounts.credit', count: 1 },
+      { instance: 'waiter', method: undefined, count: 1 },
+    ]);
     expect((await operator.locks.list()).locks).toEqual([{ ...lock, chains: undefined, gaps: undefined }]);
   });
 

@@ -47,6 +47,21 @@ describe.each<CallOptions>([{ mode: 'shared' }, { permits: 2 }])('with a second 
     expect(await revoke('a', id)).toMatchObject({ outcome: 'revoked', freeInMs: 0 });
   });
 
+  test('answers `notHeld` if the holder has just finished', async () => {
+    const call = holder.hold('a', options);
+    const { id } = await findHolder('a');
+    call.finish();
+    expect(await revoke('a', id)).toMatchObject({ outcome: 'notHeld', freeInMs: 0 });
+  });
+
+  test('answers `notHeld` if the holder reports its end before the command is stored', async () => {
+    const call = holder.hold('a', options);
+    const { id } = await findHolder('a');
+    call.finish();
+    operator.backend.next.replaceMark = [delayRequest(1_500)];
+    expect(await revoke('a', id)).toMatchObject({ outcome: 'notHeld' });
+  });
+
   test('does not call the key free while the release is on its way', async () => {
     await holdUntilAborted('a', options);
     const { id } = await findHolder('a');
@@ -79,14 +94,46 @@ describe.each<CallOptions>([{ mode: 'shared' }, { permits: 2 }])('with a second 
 
 describe('revoke()', () => {
   test.each<CallOptions>([{ minHold: '8s' }, { handOver: { time: '1h' } }])(
-    'does not call a holder dead whose call has just ended with %j',
+    'answers `notHeld` for a call that has just ended with %j',
     async (options) => {
       const call = holder.hold('a', options);
       holder.hold('a', options);
       const { id } = await findHolder('a');
       call.finish();
       await fleet.clock.advance(0);
-      expect(await revoke('a', id)).toMatchObject({ outcome: 'revoked' });
+      expect(await revoke('a', id)).toMatchObject({ outcome: 'notHeld' });
+    },
+  );
+
+  test('answers `notHeld` if the holder finishes and exits without reading the command', async () => {
+    const call = holder.hold('a');
+    const { id } = await findHolder('a');
+    const revoking = operator.locks.revoke('a', { id, reason: 'stuck' });
+    await fleet.clock.advance(10);
+    call.finish();
+    await fleet.finish(holder.locks.close());
+    expect([(await fleet.finish(revoking)).outcome, call.result.state]).toEqual(['notHeld', 'done']);
+  });
+
+  test('answers `revoked` if the holder stops at once, and then reads the command a second time', async () => {
+    await holdUntilAborted('a', {});
+    const { id } = await findHolder('a');
+    const conflict = () => Promise.resolve(false as never);
+    holder.backend.next.replaceMark = [conflict, conflict];
+    expect(await revoke('a', id)).toMatchObject({ outcome: 'revoked' });
+  });
+
+  test.each([1_000, 16_000])(
+    'answers `notHeld` for many permits that have just ended, with marks of %i characters',
+    async (maxLength) => {
+      Object.assign(fleet.real.marks, { maxLength });
+      const calls = Array.from({ length: 100 }, () => holder.hold('a', { permits: 200, minHold: '1m' }));
+      await findHolder('a');
+      const ids = (await operator.locks.inspect('a')).holders.map(({ id }) => id).slice(0, 20);
+      for (const call of calls.slice(0, 50)) call.finish();
+      const revoking = Promise.all(ids.map((id) => operator.locks.revoke('a', { id, reason: 'stuck' })));
+      const outcomes = (await fleet.finish(revoking)).map(({ outcome }) => outcome);
+      expect(outcomes).toEqual(Array(20).fill('notHeld'));
     },
   );
 
@@ -117,6 +164,83 @@ describe('revoke()', () => {
     expect(await revoke('a', id)).toMatchObject({ outcome: 'unknownHolder' });
     expect(second.lease?.state).toBe('held');
   });
+});
+
+describe.each([
+  ['another process', 0, () => operator],
+  ['another process, through pages', 200, () => operator],
+  ["the readers' own process", 0, () => holder],
+])('from %s, the ID of a read lock', (_, otherLocks, getOperator) => {
+  const read = () => holder.hold('a', { mode: 'shared' });
+  const revokeReaders = (id: string) => fleet.finish(getOperator().locks.revoke('a', { id, reason: 'stuck' }));
+
+  beforeEach(async () => {
+    for (let index = 0; index < otherLocks; index++) holder.hold(`other:${index}`);
+    await fleet.clock.advance(VISIBLE_MS);
+  });
+
+  test('changes nothing while a newer reader runs, and is valid again when that reader has finished', async () => {
+    const first = read();
+    const { id } = await findHolder('a');
+    const second = read();
+    await fleet.clock.advance(0);
+    expect(await revokeReaders(id)).toMatchObject({ outcome: 'unknownHolder', hasNewerReaders: true });
+    expect([first.lease?.state, second.lease?.state]).toEqual(['held', 'held']);
+    second.finish();
+    await fleet.clock.advance(0);
+    expect([(await revokeReaders(id)).outcome, first.lease?.state]).toEqual(['revoked', 'lost']);
+  });
+
+  test('has ended when only newer readers are left', async () => {
+    const first = read();
+    const { id } = await findHolder('a');
+    const second = read();
+    await fleet.clock.advance(VISIBLE_MS);
+    first.finish();
+    await fleet.clock.advance(0);
+    expect([(await revokeReaders(id)).outcome, second.lease?.state]).toEqual(['notHeld', 'held']);
+  });
+
+  test.each([0, 1])('ends the remaining reader after the reader %i has finished', async (index) => {
+    const readers = [read(), read()];
+    const { id } = await findHolder('a');
+    readers[index]?.finish();
+    await fleet.clock.advance(VISIBLE_MS);
+    expect([(await revokeReaders(id)).outcome, readers[1 - index]?.lease?.state]).toEqual(['revoked', 'lost']);
+  });
+
+  test('ends a hung reader that blocks a writer, although readers keep arriving', async () => {
+    const hung = read();
+    await fleet.clock.advance(VISIBLE_MS);
+    const writer = other.hold('a', { wait: '1m' });
+    const { id } = await findHolder('a');
+    const later = read();
+    await fleet.clock.advance(0);
+    expect([(await revokeReaders(id)).outcome, hung.lease?.state]).toEqual(['revoked', 'lost']);
+    hung.finish();
+    later.finish();
+    await fleet.clock.advance(5_000);
+    expect(writer.lease?.state).toBe('held');
+  });
+});
+
+test.each([0, 200])('names each method and label that waits in a process with %i other locks', async (otherLocks) => {
+  for (let index = 0; index < otherLocks; index++) other.hold(`other:${index}`);
+  holder.hold('a');
+  await fleet.clock.advance(0);
+
+  for (const options of [{ method: 'A.pay' }, { label: 'import' }, { method: 'A.pay' }, { method: 'A.cancel' }]) {
+    other.hold('a', options);
+    await fleet.clock.advance(10);
+  }
+
+  await fleet.clock.advance(VISIBLE_MS);
+  const { waiters } = await operator.locks.inspect('a');
+  expect(waiters.map(({ method, label, count }) => [method ?? label, count])).toEqual([
+    ['A.pay', 2],
+    ['import', 1],
+    ['A.cancel', 1],
+  ]);
 });
 
 describe('`otherKeys` of a holder', () => {
