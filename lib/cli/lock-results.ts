@@ -85,6 +85,6 @@ export async function warnAboutEscapes(
 ): Promise<void> {
   const { locks } = await locker.list();
   const similar = locks.find(({ key }) => !matches(key) && matches(unescape(key)));
-  if (similar)
-    output.warn(`${quote(similar.key)} is in use. A key template escapes characters such as ":" in its values.`);
+  if (!similar) return;
+  output.warn(`${quote(similar.key)} is in use. A key template escapes characters such as ":" in its values.`);
 }

@@ -78,7 +78,7 @@ export interface RevokeRequest {
   readonly backend: string;
   /** The full key. */
   readonly key: string;
-  /** The ID of the grant. */
+  /** The ID of the holder. */
   readonly id: string;
   readonly reason: string;
 }
@@ -105,7 +105,7 @@ export interface JobCommandResponse {
 }
 
 /** The response of `POST api/revoke` for a lease or a claim. */
-export type RevokeResponse = Pick<RevokeResult, 'outcome' | 'freeInMs'>;
+export type RevokeResponse = Pick<RevokeResult, 'outcome' | 'freeInMs' | 'hasNewerReaders'>;
 
 /** The response of a request that the dashboard refused or could not complete. */
 export interface ErrorResponse {

@@ -74,9 +74,10 @@ export class DashboardService implements OnModuleInit {
   }
 
   private async revokeLease(request: RevokeRequest): Promise<RevokeResponse> {
-    const { outcome, freeInMs } = await this.getView(request.backend).revoke(request);
-    this.audit(request, `revoke the grant ${request.id} of the lock`, outcome);
-    return { outcome, freeInMs };
+    const { outcome, freeInMs, hasNewerReaders } = await this.getView(request.backend).revoke(request);
+    const explained = hasNewerReaders ? `${outcome}, because newer readers have joined the grant` : outcome;
+    this.audit(request, `revoke the grant ${request.id} of the lock`, explained);
+    return { outcome, freeInMs, hasNewerReaders };
   }
 
   private async revokeClaim(request: RevokeClaimRequest): Promise<RevokeResponse> {

@@ -9,7 +9,10 @@ export function chainDiagram({ links, isCycle }: Chain, deadlockedKeys: Readonly
   const endsInDeadlock = lastKey !== undefined && deadlockedKeys.has(lastKey);
   const items = links.map((link, index) => {
     const isLast = !isCycle && index === links.length - 1;
-    return linkBox(link, isLast && (endsInDeadlock ? badge('danger', 'Deadlock') : badge('warning', 'Root blocker')));
+    return linkBox(
+      link,
+      isLast && (endsInDeadlock ? badge('danger', 'Deadlock') : badge('warning', 'Last known blocker')),
+    );
   });
 
   if (isCycle) {

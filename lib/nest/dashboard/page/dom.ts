@@ -10,7 +10,7 @@ type NodesInUse = readonly (Node | null)[];
 export function h(tag: string, attributes: Readonly<Record<string, string>>, ...children: Child[]): HTMLElement {
   const element = document.createElement(tag);
   for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, value);
-  element.append(...toNodes(children));
+  for (const child of children) if (child) element.append(toContent(child));
   return element;
 }
 
@@ -28,10 +28,13 @@ export function render(id: string, ...children: Child[]): void {
 }
 
 function toNodes(children: readonly Child[]): Node[] {
-  return children.flatMap((child) => {
-    if (!child) return [];
-    return typeof child === 'string' ? document.createTextNode(escapeInvisible(child)) : child;
-  });
+  const fragment = new DocumentFragment();
+  for (const child of children) if (child) fragment.append(toContent(child));
+  return [...fragment.childNodes];
+}
+
+function toContent(child: Node | string): Node | string {
+  return typeof child === 'string' ? escapeInvisible(child) : child;
 }
 
 /** Reuses the existing nodes, because replacing or moving a node ends its focus and its text selection. */
@@ -53,6 +56,8 @@ function patchChildren(parent: Node, wanted: readonly Node[], inUse: NodesInUse)
 }
 
 function patchNode(node: Node, wanted: Node, inUse: NodesInUse): void {
+  if (node.isEqualNode(wanted)) return;
+
   if (!(node instanceof Element && wanted instanceof Element)) {
     if (node.nodeValue !== wanted.nodeValue) node.nodeValue = wanted.nodeValue;
     return;
@@ -71,7 +76,7 @@ function patchNode(node: Node, wanted: Node, inUse: NodesInUse): void {
 }
 
 function identify(node: Node): string {
-  return node instanceof HTMLElement ? `${node.nodeName} ${node.dataset['id'] ?? ''}` : node.nodeName;
+  return node instanceof HTMLElement ? `${node.nodeName} ${node.getAttribute('data-id') ?? ''}` : node.nodeName;
 }
 
 function follows(node: Node, other: Node | null): boolean {

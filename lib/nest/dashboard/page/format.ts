@@ -1,3 +1,7 @@
+// Creating a format is slow, and a page can have thousands of rows.
+const TIME_FORMAT = new Intl.DateTimeFormat('en-GB', { timeStyle: 'medium' });
+const DATE_FORMAT = new Intl.DateTimeFormat('en-GB', { dateStyle: 'medium' });
+
 /** Returns a duration such as `850 ms`, `12 s`, `4 min 10 s` or `3 h 5 min`. */
 export function formatDuration(ms: number): string {
   if (ms < 1_000) return `${Math.round(ms)} ms`;
@@ -11,9 +15,9 @@ export function formatDuration(ms: number): string {
 /** Returns the time in the browser's time zone. The date is included unless it is today. */
 export function formatTime(time: string | Date): string {
   const date = new Date(time);
-  const clock = date.toLocaleTimeString('en-GB');
+  const clock = TIME_FORMAT.format(date);
   const isToday = date.toDateString() === new Date().toDateString();
-  return isToday ? clock : `${date.toLocaleDateString('en-GB', { dateStyle: 'medium' })}, ${clock}`;
+  return isToday ? clock : `${DATE_FORMAT.format(date)}, ${clock}`;
 }
 
 export function formatCount(count: number, singular: string, plural = `${singular}s`): string {

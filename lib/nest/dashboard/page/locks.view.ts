@@ -3,7 +3,7 @@
 import type { FormerLeader, Holder, Lock } from './api.js';
 import { type Child, h } from './dom.js';
 import { escapeInvisible, formatCount, formatDuration, formatTime } from './format.js';
-import { badge, badges, caller, cell, getKeywords, keyText, note, rowGroup, table } from './parts.js';
+import { badge, badges, caller, cell, getKeywords, keyText, moreWaitsNote, note, rowGroup, table } from './parts.js';
 
 const WORDING = {
   locks: { holder: 'Holder', age: 'Held for', waiters: 'Waiters' },
@@ -23,6 +23,11 @@ export interface TableOptions {
 
 export function isLeader({ holders }: Lock): boolean {
   return holders.some(({ role }) => role === 'leader');
+}
+
+/** Unlike the ID of a read lock, this stays the same when its readers change. */
+export function getGrantId({ id }: Holder): string {
+  return id.replace(/\..*/, '');
 }
 
 export function lockTable(locks: readonly Lock[], options: TableOptions): HTMLElement {
@@ -70,7 +75,7 @@ function lockRows(lock: Lock, { name, allowRevoke, deadlockedKeys, longHolds }: 
   const rows = holders.map((holder, index) =>
     h(
       'tr',
-      { 'data-id': index === 0 ? 'first' : (holder?.id ?? 'unknown') },
+      { 'data-id': index === 0 ? 'first' : holder ? getGrantId(holder) : 'unknown' },
       index === 0 && keyCell,
       cell(wording.holder, ...(holder ? holderDetails(holder) : missingHolder(lock))),
       cell(wording.age, ...(holder ? age(holder, longHolds.has(holder)) : [note('–')])),
@@ -99,12 +104,13 @@ function holderDetails(holder: Holder): Child[] {
   return [
     caller(holder),
     badges(
-      callers > 1 && badge('neutral', formatCount(callers, 'call')),
+      callers > 1 && badge('neutral', `Oldest of ${formatCount(callers, 'call')}`),
       isSilent && badge('warning', `Last seen ${formatDuration(heartbeatAgeMs)} ago`),
       revocation && badge('warning', revocation.isConfirmed ? 'Revoked' : 'Revoke requested'),
     ),
     revocation && note('Reason: ', h('bdi', {}, revocation.reason)),
     ...waitsFor.map((key) => note('waits for ', keyText(key))),
+    moreWaitsNote(waitsFor),
   ];
 }
 
@@ -128,7 +134,9 @@ function waiterList({ waiters, waiting, longestWaitMs }: Lock): HTMLElement {
   const items = waiters.map((waiter) =>
     h(
       'li',
-      { 'data-id': `${waiter.host} ${waiter.pid} ${waiter.instance} ${waiter.mode}` },
+      {
+        'data-id': `${waiter.host} ${waiter.pid} ${waiter.instance} ${waiter.mode} ${waiter.method ?? waiter.label ?? ''}`,
+      },
       caller(waiter),
       note(`${formatCount(waiter.count, `${waiter.mode} call`)}, longest ${formatDuration(waiter.longestWaitMs)}`),
     ),
@@ -142,11 +150,11 @@ function waiterList({ waiters, waiting, longestWaitMs }: Lock): HTMLElement {
   return h('details', {}, summary, h('ul', {}, ...items));
 }
 
-function revokeButton(key: string, { id, instance }: Holder): HTMLElement {
-  const label = escapeInvisible(`Revoke ${key} from ${instance}`);
+function revokeButton(key: string, holder: Holder): HTMLElement {
+  const label = escapeInvisible(`Revoke ${key} from ${holder.instance}`);
   return h(
     'button',
-    { type: 'button', class: 'action', 'aria-label': label, 'data-id': id, 'data-revoke': key },
+    { type: 'button', class: 'action', 'aria-label': label, 'data-id': getGrantId(holder), 'data-revoke': key },
     'Revoke',
   );
 }

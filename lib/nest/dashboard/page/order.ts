@@ -2,7 +2,8 @@ import type { Holder, Job, Lock, State } from './api.js';
 import { getProblem } from './jobs.view.js';
 import { findLongHolds } from './long-holds.js';
 
-const compare = (a = '', b = ''): number => a.localeCompare(b, 'en', { numeric: true });
+const collator = new Intl.Collator('en', { numeric: true });
+const compare = (a = '', b = ''): number => collator.compare(a, b);
 
 export function findDeadlockedKeys({ chains }: State): Set<string | undefined> {
   const cycles = chains.filter(({ isCycle }) => isCycle);

@@ -5,6 +5,9 @@ import { type Child, h } from './dom.js';
 
 export type Tone = 'neutral' | 'info' | 'good' | 'warning' | 'danger';
 
+/** A heartbeat names at most this many keys that a holder waits for. */
+const MAX_AWAITED_KEYS = 8;
+
 export function badge(tone: Tone, text: string): HTMLElement {
   return h('span', { class: `badge ${tone}`, 'data-id': text }, text);
 }
@@ -20,6 +23,10 @@ export function keyText(key: string): HTMLElement {
 /** A secondary line of text. */
 export function note(...children: Child[]): HTMLElement {
   return h('div', { class: 'note' }, ...children);
+}
+
+export function moreWaitsNote(waitsFor: Holder['waitsFor']): Child {
+  return waitsFor.length >= MAX_AWAITED_KEYS && note('and possibly more');
 }
 
 export function notice(tone: Tone, title: string, ...children: Child[]): HTMLElement {

@@ -40,6 +40,13 @@ export class Poller {
     this.onChange();
   }
 
+  /** Starts the interval again. Showing a reading with many rows takes long enough to interrupt a user who is typing. */
+  postpone(): void {
+    if (!this.reading || this.isSlow) return;
+    this.#cancel();
+    this.#timer = setTimeout(() => this.#poll(), INTERVAL_MS);
+  }
+
   async refresh(): Promise<void> {
     this.#cancel();
     const requestNumber = this.#requestNumber;

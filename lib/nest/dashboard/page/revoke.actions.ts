@@ -9,7 +9,7 @@ import { type Claim, type Holder, sendRevoke, type State } from './api.js';
 import { ownerText } from './claims.view.js';
 import { type Child, h } from './dom.js';
 import { formatCount, formatDuration } from './format.js';
-import { caller, keyText, note, notice } from './parts.js';
+import { caller, keyText, moreWaitsNote, note, notice } from './parts.js';
 
 export function revokeLeaseAction(state: State, key: string, holder: Holder): Action {
   return {
@@ -49,9 +49,12 @@ export function revokeClaimAction({ backend }: State, { key, owner, token, expir
   };
 }
 
-function describeOtherKeys({ otherKeys = [] }: Holder): Child {
+function describeOtherKeys({ otherKeys = [], otherKeyCount = otherKeys.length }: Holder): Child {
+  if (otherKeys.length === 0) return undefined;
+
+  const more = otherKeyCount > otherKeys.length && h('div', {}, `and ${otherKeyCount - otherKeys.length} more`);
   const advice = note('The call keeps these keys until it ends. If it hangs, revoke each key.');
-  return otherKeys.length > 0 && h('div', {}, ...keyLines(otherKeys), advice);
+  return h('div', {}, ...keyLines(otherKeys), more, advice);
 }
 
 /** A holder that waits is usually not the cause of an incident. Only a chain shows a wait in another namespace. */
@@ -65,7 +68,10 @@ function describeWait({ chains }: State, { id, waitsFor }: Holder): Child {
   const advice = blocked.some(({ isCycle }) => isCycle)
     ? 'This holder is itself waiting, in a deadlock. Revoking one grant of the deadlock is enough.'
     : 'This holder is itself waiting. Check the holder that blocks it first.';
-  return h('div', {}, ...keys, h('div', { class: 'caution' }, advice));
+  const effect = note(
+    'Revoking does not end that wait: a nested call still runs its method when it gets its key, and the revoked call fails only afterwards.',
+  );
+  return h('div', {}, ...keys, moreWaitsNote(waitsFor), h('div', { class: 'caution' }, advice), effect);
 }
 
 function keyLines(keys: readonly string[]): HTMLElement[] {
@@ -90,7 +96,15 @@ function describeClaimOutcome({ outcome }: RevokeResponse): HTMLElement {
     : notice('neutral', 'Already ended', 'The key no longer has this claim. Nothing was changed.');
 }
 
-function describeOutcome({ outcome, freeInMs = 0 }: RevokeResponse): HTMLElement {
+function describeOutcome({ outcome, freeInMs = 0, hasNewerReaders }: RevokeResponse): HTMLElement {
+  if (hasNewerReaders) {
+    return notice(
+      'warning',
+      'Not revoked',
+      'Newer readers have joined this grant, and would lose their leases too. Nothing was changed. Check its row again.',
+    );
+  }
+
   const free =
     freeInMs > 0
       ? `It stops blocking the key within ${formatDuration(Math.ceil(freeInMs / 1_000) * 1_000)}`

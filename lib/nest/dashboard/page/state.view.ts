@@ -6,22 +6,26 @@ import { chainDiagram } from './chains.view.js';
 import type { ClaimSearch } from './claim.search.js';
 import { claimTable } from './claims.view.js';
 import { type Child, h, render } from './dom.js';
-import { applyFilter } from './filter.js';
 import { getProblem, jobTable } from './jobs.view.js';
 import { isLeader, lockTable, type TableOptions } from './locks.view.js';
 import { findLongHolds } from './long-holds.js';
 import { findDeadlockedKeys, sortState } from './order.js';
 import { badge, emptyState, notice } from './parts.js';
 import { isPartial } from './status.view.js';
-import { summaryTiles } from './summary.view.js';
+import { deadlockLimit, summaryTiles } from './summary.view.js';
 
 /** Shows one reading of a backend, or nothing while the first reading is pending. */
-export function renderState(reading: State | undefined, filter: string, claims: ClaimSearch['result']): void {
+export function renderState(reading: State | undefined): void {
   const state = reading && sortState(reading);
   render('scope', ...(state ? scopeBadges(state) : []));
   render('gaps', state && gapNotice(state));
   render('summary', ...(state ? summaryTiles(state) : []));
-  render('sections', ...(state ? [claimSection(claims, state), ...sections(state, filter)] : []));
+  render('deadlock-limit', state && deadlockLimit(state));
+  render('listings', ...(state ? sections(state) : []));
+}
+
+export function renderClaims(state: State | undefined, claims: ClaimSearch['result']): void {
+  render('claims', state && claimSection(claims, state));
 }
 
 /** Scrolls to the row of `key` in a section, or else to its first row, and gives that row the focus. */
@@ -57,23 +61,23 @@ function gapNotice({ gaps, outage }: State): Child {
 /** Appears only if the filter is the key of a claim, or the search has failed. */
 function claimSection(claims: ClaimSearch['result'], { allowRevoke }: State): Child {
   if (typeof claims === 'string') {
-    return section('claims', 'Claims', { total: 0 }, emptyState('The search for a claim failed', claims));
+    return card('claims', 'Claims', '0', emptyState('The search for a claim failed', claims));
   }
 
   const { length } = claims;
-  return length > 0 && section('claims', 'Claims', { total: length }, claimTable(claims, allowRevoke));
+  return length > 0 && card('claims', 'Claims', String(length), claimTable(claims, allowRevoke));
 }
 
-function sections(state: State, filter: string): Child[] {
+function sections(state: State): Child[] {
   const others = [
-    { element: jobSection(state, filter), hasProblem: state.jobs.some((job) => getProblem(job) !== undefined) },
-    { element: leaderSection(state, filter), hasProblem: hasLeaderProblem(state) },
+    { element: jobSection(state), hasProblem: state.jobs.some((job) => getProblem(job) !== undefined) },
+    { element: leaderSection(state), hasProblem: hasLeaderProblem(state) },
   ];
   // The locks can fill many screens, so no problem may be below them.
   return [
-    chainSection(state, filter),
+    chainSection(state),
     ...others.filter(({ hasProblem }) => hasProblem).map(({ element }) => element),
-    lockSection(state, filter),
+    lockSection(state),
     ...others.filter(({ hasProblem }) => !hasProblem).map(({ element }) => element),
   ];
 }
@@ -83,14 +87,14 @@ function hasLeaderProblem({ locks, formerLeaders }: State): boolean {
   return isSilent || formerLeaders.some(({ isHeld }) => isHeld === false);
 }
 
-function chainSection(state: State, filter: string): Child {
+function chainSection(state: State): Child {
   if (state.chains.length === 0) return undefined;
   const deadlockedKeys = findDeadlockedKeys(state);
   const diagrams = state.chains.map((chain) => chainDiagram(chain, deadlockedKeys));
-  return section('chains', 'Blocking chains', { total: diagrams.length, filter }, ...diagrams);
+  return section('chains', 'Blocking chains', diagrams.length, ...diagrams);
 }
 
-function lockSection(state: State, filter: string): HTMLElement {
+function lockSection(state: State): HTMLElement {
   const locks = state.locks.filter((lock) => !isLeader(lock));
   const total = locks.length + state.unlistedKeys;
   if (total === 0 && isPartial(state)) return unknownSection('locks', 'Locks', 'Other processes cannot be seen.');
@@ -99,20 +103,20 @@ function lockSection(state: State, filter: string): HTMLElement {
     total > 0
       ? lockTable(locks, getTableOptions('locks', state))
       : emptyState('No locks to show', 'A lock appears here when it has been held or waited for about two seconds.');
-  return section('locks', isPartial(state) ? 'Locks of this process' : 'Locks', { total, filter }, content);
+  return section('locks', isPartial(state) ? 'Locks of this process' : 'Locks', total, content);
 }
 
-function jobSection({ jobs, jobsError, allowRevoke }: State, filter: string): HTMLElement {
+function jobSection({ jobs, jobsError, allowRevoke }: State): HTMLElement {
   if (jobsError !== undefined) return unknownSection('jobs', 'Jobs', jobsError);
 
   const content =
     jobs.length > 0
       ? jobTable(jobs, allowRevoke)
       : emptyState('No jobs to show', "Scheduled methods with @Locked and once: 'tick' appear here.");
-  return section('jobs', 'Jobs', { total: jobs.length, filter }, content);
+  return section('jobs', 'Jobs', jobs.length, content);
 }
 
-function leaderSection(state: State, filter: string): HTMLElement {
+function leaderSection(state: State): HTMLElement {
   const { locks, formerLeaders } = state;
   const leaders = locks.filter(isLeader);
   const total = leaders.length + formerLeaders.length;
@@ -122,7 +126,7 @@ function leaderSection(state: State, filter: string): HTMLElement {
     total > 0
       ? lockTable(leaders, { ...getTableOptions('leaders', state), formerLeaders })
       : emptyState('No leaders to show', 'The process that runs a @Leader method appears here.');
-  return section('leaders', 'Leaders', { total, filter }, content);
+  return section('leaders', 'Leaders', total, content);
 }
 
 function getTableOptions(name: TableOptions['name'], state: State): TableOptions {
@@ -130,19 +134,11 @@ function getTableOptions(name: TableOptions['name'], state: State): TableOptions
   return { name, allowRevoke, deadlockedKeys: findDeadlockedKeys(state), longHolds: findLongHolds(state) };
 }
 
-function section(
-  name: string,
-  title: string,
-  { total, filter = '' }: { readonly total: number; readonly filter?: string },
-  ...children: HTMLElement[]
-): HTMLElement {
-  const content = new DocumentFragment();
-  content.append(...children);
-  const shown = applyFilter(content, filter);
-
-  const count = shown === total ? String(total) : `${shown} of ${total}`;
-  if (shown > 0 || total === 0) return card(name, title, count, content);
-  return card(name, title, count, emptyState('No matches', 'Nothing in this section matches the filter.'));
+/** A section to which the filter applies. `total` includes the rows that the server has left out. */
+function section(name: string, title: string, total: number, ...content: HTMLElement[]): HTMLElement {
+  const element = card(name, title, String(total), ...content);
+  element.dataset['total'] = String(total);
+  return element;
 }
 
 function unknownSection(name: string, title: string, reason: string): HTMLElement {

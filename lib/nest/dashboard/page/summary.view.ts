@@ -1,7 +1,7 @@
 /* The figures at the top. They ignore the filter. Leaders do not count, because they hold and wait by design. */
 
 import type { Lock, State } from './api.js';
-import { h } from './dom.js';
+import { type Child, h } from './dom.js';
 import { formatCount, formatDuration } from './format.js';
 import { getProblem } from './jobs.view.js';
 import { isLeader } from './locks.view.js';
@@ -29,9 +29,17 @@ export function summaryTiles(state: State): HTMLElement[] {
   return [
     tile('Held locks', qualify(countHeld(locks, state))),
     tile('Waiters', qualify(countWaiters(locks))),
-    tile('Deadlocks', qualify(countDeadlocks(state))),
+    tile('Known deadlocks', qualify(countDeadlocks(state))),
     tile('Job problems', state.jobsError === undefined ? countJobProblems(state) : UNKNOWN),
   ];
+}
+
+/** Appears if a caller waits, because there can be no deadlock otherwise. */
+export function deadlockLimit({ locks }: State): Child {
+  return (
+    locks.some(({ waiting }) => waiting > 0) &&
+    'A deadlock can be missing here, and a chain can end early: the waits of a holder that used acquire(), and waits in another backend, are unknown.'
+  );
 }
 
 function countHeld(locks: readonly Lock[], state: State): Figure {

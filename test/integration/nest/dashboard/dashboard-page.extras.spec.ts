@@ -314,7 +314,7 @@ describe('with an invented state, the page', () => {
     const { page } = await openWithState(INCIDENT_STATE);
     const filterBy = async (text: string): Promise<string[]> => {
       await page.getByRole('searchbox').fill(text);
-      return await page.locator('th .key').allTextContents();
+      return await page.locator('tbody:not([hidden]) th .key').allTextContents();
     };
 
     expect(await filterBy('ACCOUNT')).toEqual(['shop:account:a']);
@@ -346,7 +346,7 @@ describe('with an invented state, the page', () => {
 
     await page.getByRole('searchbox').fill(text);
 
-    expect(await page.locator('th .key').allTextContents()).toEqual(keys);
+    expect(await page.locator('tbody:not([hidden]) th .key').allTextContents()).toEqual(keys);
   });
 
   it('shows gaps, job states, silent and unknown holders, and invisible characters', async () => {
@@ -356,7 +356,7 @@ describe('with an invented state, the page', () => {
 
     for (const expected of [
       ...['2 heartbeats are invalid', 'Last seen 40 s ago', '1 unknown holder', 'shop:file:\\u202efdp.exe'],
-      ...['Reason: The import hangs', 'Root blocker', 'A key in another namespace', 'Running', 'Invalid'],
+      ...['Reason: The import hangs', 'Last known blocker', 'A key in another namespace', 'Running', 'Invalid'],
     ])
       expect(text).toContain(expected);
     await refreshWith({ json: INCIDENT_STATE });

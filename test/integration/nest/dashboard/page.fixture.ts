@@ -55,7 +55,7 @@ export async function openWithState(state: DashboardState, options?: BrowserCont
 
 export const getSection = (page: Page, name: string): Locator => page.getByRole('region', { name, exact: true });
 export const getKeys = (page: Page, section = 'Locks'): Promise<string[]> =>
-  getSection(page, section).locator('th .key').allTextContents();
+  getSection(page, section).locator('tbody:not([hidden]) th .key').allTextContents();
 export const getFigures = (page: Page): Promise<string[]> => page.locator('#summary strong').allTextContents();
 export const getFocusedName = (page: Page): Promise<unknown> =>
   page.evaluate('document.activeElement.ariaLabel ?? document.activeElement.id');
