@@ -132,7 +132,7 @@ async function acquire(
     if (!output) return undefined;
     const lock = await locker.inspect(key);
     printLockDetails(output, lock);
-    printChains(output, lock.chains);
+    printChains(output, lock.chains, [lock]);
     output.line();
     throw new CliError(
       `The command did not run, because ${quote(lock.key)} was busy. Try again, or increase --wait.`,
