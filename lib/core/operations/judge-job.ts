@@ -32,7 +32,8 @@ export function judgeJob(evidence: JobEvidence): JobState[] {
     record.next !== undefined && record.next <= Math.max(record.settled ?? 0, facts.skippedUntil ?? 0);
   const isDueTimeKnown = !isNextSettled || findPeriodMs(record, facts) !== undefined;
   // The timer of an interval fires up to one period after its tick.
-  const isOverdue = isDueTimeKnown && overdueMs > OVERDUE_AFTER_MS + (status.intervalMs ?? 0);
+  const mayBeOverdue = overdueMs > OVERDUE_AFTER_MS + (status.intervalMs ?? 0);
+  const isOverdue = mayBeOverdue && isDueTimeKnown;
 
   // No run would ever end such a problem if the job has been removed from the code.
   const isAbandoned = (!run || runCode === 'interrupted') && (isOverdue || !nextDue);
@@ -57,6 +58,7 @@ export function judgeJob(evidence: JobEvidence): JobState[] {
   else if (record.last?.isLate) states.push(toState('late'));
 
   if (states.length > 0) return states;
+  if (mayBeOverdue) return [{ ...toState('skipped'), severity: 'warning' }];
   if (nextDue) return [toState(isNextSettled ? 'skipped' : 'scheduled')];
   return [toState(record.last ? 'notScheduled' : 'unknown')];
 }

@@ -4,7 +4,7 @@
  * for them in the arguments of `emitAsync()`, to tell whether the event's publisher has a transaction open.
  *
  * Thousands of events can be searched at the same moment, and they may share thousands of rows. So the search is bounded,
- * and it is breadth-first, because a transaction is usually beside the data, not inside it.
+ * and it examines small objects and last fields first, because a transaction is usually beside the data, not inside it.
  */
 
 import { ignoreErrors } from '../../core/util/ignore-errors.js';
@@ -13,15 +13,15 @@ import { getTransaction } from './prisma/prisma.internals.js';
 
 /** Reaches the manager in `[{ context: { manager } }]`. */
 const MAX_DEPTH = 2;
-/** How many objects one search examines. */
+/** How many objects one search examines at each depth. */
 const MAX_OBJECTS = 128;
-/** Only the first items of an array are examined. */
+/** Only this many items are examined: the first of an array, and the last of a table. */
 const MAX_ITEMS = 16;
-/** An object with more fields is taken to be a table of data, and its fields are not examined. */
+/** An object with more fields is taken to be a table of data. */
 const MAX_FIELDS = 256;
 
-/** The objects that exceed {@link MAX_FIELDS}. Even counting their fields is too slow to repeat for each event. */
-const tables = new WeakSet<object>();
+/** The last fields of each table. Even counting its fields is too slow to repeat for each event. */
+const tables = new WeakMap<object, string[]>();
 
 /** The members through which the clients report an open transaction. */
 interface Candidate {
@@ -52,17 +52,20 @@ const IS_TRANSACTION: Readonly<Record<string, (value: Candidate) => boolean>> = 
 
 /** Whether one of the values, or a field in them, is the object of an open transaction. */
 export function carriesTransaction(values: readonly unknown[]): boolean {
-  const queue = values.filter(isCandidate).map((value) => ({ value, depth: 0 }));
+  let objects = values.filter(isCandidate).slice(0, MAX_OBJECTS);
 
-  for (const { value, depth } of queue.values().take(MAX_OBJECTS)) {
-    if (isTransaction(value)) return true;
-    if (depth === MAX_DEPTH || queue.length >= MAX_OBJECTS) continue;
+  for (let depth = 0; depth < MAX_DEPTH; depth++) {
+    if (objects.some(isTransaction)) return true;
 
-    const fields = ignoreErrors(() => listFields(value)) ?? [];
-    for (const field of fields.filter(isCandidate)) queue.push({ value: field, depth: depth + 1 });
+    const fieldLists = objects.map((value) => ignoreErrors(() => listFields(value).filter(isCandidate)) ?? []);
+    const smallestFirst = fieldLists.sort((a, b) => a.length - b.length).values();
+    objects = smallestFirst
+      .flatMap((fields) => fields.reverse())
+      .take(MAX_OBJECTS)
+      .toArray();
   }
 
-  return false;
+  return objects.some(isTransaction);
 }
 
 function isCandidate(value: unknown): value is object {
@@ -82,10 +85,12 @@ function listFields(value: object): unknown[] {
 
 function listFieldNames(value: object): PropertyKey[] {
   if (Array.isArray(value)) return value.keys().take(MAX_ITEMS).toArray();
-  if (tables.has(value)) return [];
+  const known = tables.get(value);
+  if (known) return known;
 
   const names = Object.getOwnPropertyNames(value);
   if (names.length <= MAX_FIELDS) return names;
-  tables.add(value);
-  return [];
+  const last = names.slice(-MAX_ITEMS);
+  tables.set(value, last);
+  return last;
 }

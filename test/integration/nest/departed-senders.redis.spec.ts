@@ -266,6 +266,22 @@ describe.each([
       expect(started).toEqual(['sent']);
     });
 
+    // The handler would read an empty body, and report a success.
+    it.each(['during the guard', 'during its wait'])(
+      'does not run if a success %s has discarded its body',
+      async (when) => {
+        await otherProcess.using('order', async () => {
+          const { closed } = await send(route, { headers: { prefer: 'respond-async', 'content-type': 'text/csv' } });
+          if (when === 'during the guard') response.writeHead(202).end();
+          else guardGate.open();
+          await closed;
+          guardGate.open();
+        });
+        await until(() => started.length > 0);
+        expect(started).toEqual(['failed']);
+      },
+    );
+
     it('does not run after a 408', async () => {
       const { status, closed } = await send(route, { headers: { prefer: 'respond-async' } });
       response.writeHead(408).end();

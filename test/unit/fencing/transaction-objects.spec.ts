@@ -18,6 +18,11 @@ describe('carriesTransaction()', () => {
     ['a nested field after many rows', [{ rows, byId: toRecord(rows), context: { manager } }]],
     ['a field after 200 columns', [{ ...wideRow, manager }]],
     ['a field after 100 objects', [{ ...toRecord(rows.slice(0, 100)), manager }]],
+    ['a field after 150 objects', [{ ...toRecord(rows.slice(0, 150)), manager }]],
+    ['a field after 4,000 objects', [{ ...toRecord(rows), manager }]],
+    ['a field of the argument after 150 objects', [toRecord(rows.slice(0, 150)), { manager }]],
+    ['a nested field after 150 objects', [{ byId: toRecord(rows.slice(0, 150)), context: { manager } }]],
+    ['a nested field after eight lists', [{ ...toRecord(createList(8, () => rows)), context: { manager } }]],
     ['a field of every row', [rows.map((row) => ({ row, manager }))]],
     ['an item of a tuple', [[rows, 'sold', manager]]],
   ])('finds %s', (_title, args) => {

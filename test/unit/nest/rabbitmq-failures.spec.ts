@@ -37,6 +37,14 @@ describe('the failure counts of requeued events', () => {
     expect(counts.take(createMessage(LIMIT))).toBe(1);
   });
 
+  it('makes room for a new count if the oldest one was left a minute ago', () => {
+    const counts = createFullCounts();
+    const later = systemClock.mono() + 60_001;
+    jest.spyOn(systemClock, 'mono').mockReturnValue(later);
+    counts.save(createMessage(LIMIT), 1);
+    expect([LIMIT, 0, 1].map((id) => counts.take(createMessage(id)))).toEqual([1, 0, 1]);
+  });
+
   it('forgets the counts that no redelivery has taken for an hour', () => {
     const counts = createFullCounts();
     const later = systemClock.mono() + 3_600_001;

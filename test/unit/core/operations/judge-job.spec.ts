@@ -123,6 +123,11 @@ it.each<[string, boolean, Case]>([
   expect(judge(job).some(({ advice }) => advice?.includes('forgetJob()'))).toBe(isAdvised);
 });
 
+it('warns about a skipped job whose period is unknown, because it may have missed any number of ticks', () => {
+  expect(judge(skipped(9_000, { next: ago(9_900) }))).toMatchObject([{ code: 'skipped', severity: 'warning' }]);
+  expect(judge(skipped(605))).toMatchObject([{ code: 'skipped', severity: 'normal' }]);
+});
+
 it('takes the process and the age of a run from its lock, if the backend has lost its start', () => {
   const [state] = judge({ record: { settled: ago(610), next: ago(10) }, lock: heldFor(10) });
 
