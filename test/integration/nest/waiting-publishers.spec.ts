@@ -270,8 +270,11 @@ describe('a publisher without a lease or a transaction', () => {
     await start();
 
     void locks.using('stock', () => sleep(18_000));
-    const publishers = [publish(name, { id: 1 }), publish(name, { id: 2 })];
-    await advance(17_900);
+    const publishers = [publish(name, { id: 1 })];
+    // NestJS 11 can create the request-scoped listeners of simultaneous events in any order.
+    await advance(100);
+    publishers.push(publish(name, { id: 2 }));
+    await advance(17_800);
     expect(publishers).toEqual([{ outcome: 'pending' }, { outcome: 'pending' }]);
     await advance(1_200);
 
