@@ -169,7 +169,8 @@ describe('jobs and forget-job', () => {
     await app.close();
     await pollUntil('the job is overdue', async () => (await observer.jobStatus('report')).overdueMs > 1);
 
-    const row = /shop:report +Reports.send +\S+Z +done .+ overdue by/;
+    await pollUntil('the job is overdue', async () => (await observer.jobs())[0]?.states[0]?.code === 'overdue');
+    const row = /shop:report +Reports.send +overdue since \S+Z +\S+Z +done /;
     expect(await runCli(['jobs', '--max-overdue', '1ms'], env)).toMatchObject({
       code: 1,
       stdout: expect.stringMatching(row),

@@ -65,7 +65,8 @@ async function start(namespace: string, hangs: number, options: Partial<OnceLock
 it('cancels the run of a job without `maxHold`, after which later ticks run', async () => {
   await start('revoke', 1, { warnAfter: '2s' });
   await waitForLog('If it hangs, revoke the lock');
-  expect((await runCli(['jobs'], env)).stdout).toMatch(/report .* running since .*overdue/);
+  const hung = /report .* hung or late since .*The run delays the next one/;
+  await pollUntil('the run is shown as hung', async () => hung.test((await runCli(['jobs'], env)).stdout));
   await pollUntil('the holder is listed', async () => (await runCli(['list'], env)).stdout.includes('Report.send'));
   expect(counts.finished).toBe(0);
 
