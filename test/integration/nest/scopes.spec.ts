@@ -208,7 +208,8 @@ describe('@Locked on the instances of a scoped factory', () => {
     const other = { provide: 'other', scope: Scope.REQUEST, useFactory: () => result };
     const consumer = { provide: 'consumer', inject: ['other'], useFactory: (value: unknown) => ({ value }) };
     const app = await boot({ providers: [other, consumer] });
-    expect((await app.resolve<{ value: unknown }>('consumer')).value).toBe(result);
+    // With @nestjs/observe, the consumer gets a Proxy of the result.
+    expect((await app.resolve<{ value: unknown }>('consumer')).value).toEqual(result);
     expect(Object.getOwnPropertySymbols(Object(result))).toEqual([]);
     await app.close();
   });
