@@ -2,7 +2,7 @@ import { Controller, Get, Injectable, Param, Scope } from '@nestjs/common';
 import { REQUEST } from '@nestjs/core';
 import request from 'supertest';
 import { currentLease, Locked, LockNotBoundError } from 'nestjs-locked';
-import { boot, callWhileHeldAndFree, serve } from '../../support/nest/application.js';
+import { applyInstrument, boot, callWhileHeldAndFree, serve } from '../../support/nest/application.js';
 
 @Injectable()
 class Orders {
@@ -208,8 +208,9 @@ describe('@Locked on the instances of a scoped factory', () => {
     const other = { provide: 'other', scope: Scope.REQUEST, useFactory: () => result };
     const consumer = { provide: 'consumer', inject: ['other'], useFactory: (value: unknown) => ({ value }) };
     const app = await boot({ providers: [other, consumer] });
-    // With @nestjs/observe, the consumer gets a Proxy of the result.
-    expect((await app.resolve<{ value: unknown }>('consumer')).value).toEqual(result);
+    const { value } = await app.resolve<{ value: unknown }>('consumer');
+    // Only an instrument such as @nestjs/observe may replace the result, with a Proxy.
+    expect([value, value === result]).toEqual([result, applyInstrument(result) === result]);
     expect(Object.getOwnPropertySymbols(Object(result))).toEqual([]);
     await app.close();
   });

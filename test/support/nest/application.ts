@@ -21,6 +21,11 @@ export function useInstrument(value: Instrument): void {
   instrument = value;
 }
 
+/** Returns what the spec's instrument makes of a provider's value, which is the value itself if there is none. */
+export function applyInstrument(value: unknown): unknown {
+  return instrument ? instrument.instanceDecorator(value) : value;
+}
+
 const getContextOptions = (): NestApplicationOptions => ({
   abortOnError: false,
   logger: ['error'],
