@@ -43,7 +43,7 @@ export function startLingering(leases: readonly InternalLease[]): () => void {
   const keys = leases.map(({ backend, storeKey }) => toBackendKey(backend, storeKey));
   let hasStopped = false;
 
-  for (const key of keys) lingeringCalls.set(key, (lingeringCalls.get(key) ?? new Set<Lingering>()).add(lingering));
+  for (const key of keys) lingeringCalls.getOrInsertComputed(key, () => new Set()).add(lingering);
   for (const lease of leases) setLingering(lease, lingering);
 
   return () => {

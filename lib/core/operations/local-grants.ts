@@ -51,12 +51,10 @@ export class LocalGrants {
   }
 
   getId([{ grant }]: Grant): string {
-    let id = this.#grantIds.get(grant);
-    if (id === undefined) {
-      this.#grantIds.set(grant, (id = `${this.lockerId.slice(0, 8)}-${String(++this.#grantCount)}`));
-    }
-
-    return id;
+    return this.#grantIds.getOrInsertComputed(
+      grant,
+      () => `${this.lockerId.slice(0, 8)}-${String(++this.#grantCount)}`,
+    );
   }
 
   /** Numbers the readers that are listed for the first time, and returns the highest number in the grant. */
@@ -64,8 +62,7 @@ export class LocalGrants {
     let highest = 0;
 
     for (const lease of grant) {
-      const number = this.#readerNumbers.get(lease) ?? ++this.#readerCount;
-      this.#readerNumbers.set(lease, number);
+      const number = this.#readerNumbers.getOrInsertComputed(lease, () => ++this.#readerCount);
       highest = Math.max(highest, number);
     }
 

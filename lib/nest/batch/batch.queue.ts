@@ -104,8 +104,7 @@ export class WaitingCall implements BatchMember, FifoEntry<WaitingCall> {
   onQueued(place: QueuePlace): void {
     this.#place = place;
     if (this.#group) return;
-    this.#group = this.groups.get(this.signature) ?? new Fifo();
-    this.groups.set(this.signature, this.#group);
+    this.#group = this.groups.getOrInsertComputed(this.signature, () => new Fifo());
     this.#group.push(this);
   }
 

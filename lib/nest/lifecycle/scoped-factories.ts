@@ -37,6 +37,5 @@ export function bindFactoryResults(wrapper: Wrapper, bind: (instance: object) =>
 function isLocked(value: unknown): value is object {
   const prototype = isObject(value) && Reflect.getPrototypeOf(value);
   if (!prototype) return false;
-  if (!lockedClasses.has(prototype)) lockedClasses.set(prototype, [...getLockedMethods(prototype)].length > 0);
-  return lockedClasses.get(prototype) === true;
+  return lockedClasses.getOrInsertComputed(prototype, () => [...getLockedMethods(prototype)].length > 0);
 }

@@ -38,9 +38,7 @@ export class FailureCounts {
 
     const count = { digest: getDigest(message), failures, expiresAt: systemClock.mono() + MEMORY_MS };
     this.#counts.add(count);
-    const equalCounts = this.#byDigest.get(count.digest) ?? [];
-    equalCounts.push(count);
-    this.#byDigest.set(count.digest, equalCounts);
+    this.#byDigest.getOrInsert(count.digest, []).push(count);
   }
 
   /** Call this when the event arrives. Returns the number of its earlier failures, and forgets it. */
