@@ -1,6 +1,6 @@
 import { LockKeyError, LockUsageError } from '../core/contract/errors.js';
 import { isCodeOnlyValue, toKeyPart, type UsageErrorFactory } from '../core/keys/part.validator.js';
-import type { ResolvedPlaceholder } from './argument.resolver.js';
+import type { DefaultValues, ResolvedPlaceholder } from './argument.resolver.js';
 
 const ADVICE = {
   forArray: 'To lock each element, use a key function.',
@@ -16,7 +16,7 @@ const DEFAULT_VALUE_ADVICE =
  *
  * Error messages name the placeholder and the value's type, but never the value.
  *
- * @param hasDefault Whether the method's signature has a default value for the placeholder.
+ * @param defaults The default values that the method's signature has for the placeholder.
  * @throws LockKeyError if the value is invalid and could have come from a client. Clients may see this message, so it
  * does not contain the method name.
  * @throws LockUsageError if only application code can produce such a value. This message goes to the log and names
@@ -26,7 +26,7 @@ export function readPart(
   args: readonly unknown[],
   argument: ResolvedPlaceholder,
   method: string,
-  hasDefault = false,
+  defaults?: DefaultValues,
 ): string {
   const createUsageError = (problem: string, cause?: unknown) =>
     new LockUsageError(`Key part ${argument.text} of ${method} ${problem}`, { cause });
@@ -38,6 +38,8 @@ export function readPart(
     value = readPath(start, argument, createUsageError);
     return toKeyPart(value, argument.text, ADVICE, createUsageError);
   } catch (error) {
+    const hasDefault = args[argument.position] === undefined ? defaults?.ofArgument : defaults?.ofProperty;
+
     if (error instanceof LockKeyError && hasDefault && value === undefined) {
       throw new LockKeyError(`${error.message} ${DEFAULT_VALUE_ADVICE}`);
     }

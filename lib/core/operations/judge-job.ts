@@ -9,6 +9,9 @@ import type { LockInfo } from './lock-info.js';
 /** Every job is briefly overdue between its tick and the start of its run. */
 const OVERDUE_AFTER_MS = 5_000;
 
+/** A process also holds the lock briefly without a run, for example to read the pause. */
+const MIN_HOLD_MS = 1_000;
+
 const REMOVED_JOB_ADVICE = 'If you have removed this job, call forgetJob() or run the command forget-job.';
 
 /** What is known about a job at the backend's time `now`. */
@@ -71,9 +74,10 @@ function findRun({
 }: JobEvidence): Omit<NonNullable<JobStatus['running']>, 'tick'> | undefined {
   if (status.running) return status.running;
 
+  const holder = lock?.holders.find(({ role }) => role === 'job');
+  if (!holder || holder.revocation || holder.ageMs < MIN_HOLD_MS) return undefined;
   // A run records its end before it releases the lock.
-  const holder = lock?.holders.find(({ role, since }) => role === 'job' && since.getTime() > (last?.ended ?? 0));
-  return holder && !holder.revocation ? { ...holder, startedAt: holder.since } : undefined;
+  return holder.since.getTime() > (last?.ended ?? 0) ? { ...holder, startedAt: holder.since } : undefined;
 }
 
 function judgeRun({ record: { run, next = Infinity }, now, status, lock }: JobEvidence, ageMs: number): JobStateCode {

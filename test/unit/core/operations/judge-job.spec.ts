@@ -105,6 +105,7 @@ it.each<[string, JobStateCode[], Case]>([
     { record: { settled: ago(1_206), next: ago(6) }, lock: heldFor(606) },
   ],
   ['has ended, and not yet released its lock', ['scheduled'], { record: ended(10), lock: heldFor(10) }],
+  ['only checks its pause under its lock', ['paused'], { record: ended(700), facts: PAUSED, lock: heldFor(0) }],
   ['is blocked by an ordinary lock', ['overdue'], { record: ended(610), lock: heldFor(20, { role: undefined }) }],
 ])('a job that %s has the states %j', (_, codes, job) => {
   expect(judge(job).map(({ code }) => code)).toEqual(codes);
