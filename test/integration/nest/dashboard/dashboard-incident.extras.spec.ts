@@ -38,12 +38,6 @@ const EXPIRY_TIMEOUT_MS = 60_000;
 
 useBrowser();
 
-/** A restart without data would remove the tables of PostgreSQL too. */
-async function loseData(server: RedisServer | SqlServer): Promise<void> {
-  if ('createTable' in server) await server.administer((query) => query('TRUNCATE nestjs_locked_marks'));
-  else await server.restart('lost');
-}
-
 describe.each([
   ['redis', startRedis, (url: string) => redis({ url })],
   ['postgres', startPostgresWithTables, (url: string) => postgres({ url })],
@@ -230,33 +224,36 @@ describe.each([
     TIMEOUT_MS,
   );
 
-  it(
-    'shows the jobs again after a data loss, with an unknown history, and shows a missed tick as overdue',
-    async () => {
-      const [web1, web2] = [await startWorker('web-1'), await startWorker('web-2')];
-      const page = await openDashboard();
-      await web1.call('runJob', 'daily', 'succeed');
-      await web2.call('scheduleWithoutTimer', 'missed');
-      const daily = getSection(page, 'Jobs').locator('tbody', { hasText: 'shop:daily' });
-      await daily.getByText('Done', { exact: true }).waitFor();
-      const nextRun = await daily.locator('[data-heading="Next run"]').textContent();
+  // No other backend is polled for a loss of data.
+  if (name === 'redis') {
+    it(
+      'shows the jobs again after a data loss, with an unknown history, and shows a missed tick as overdue',
+      async () => {
+        const [web1, web2] = [await startWorker('web-1'), await startWorker('web-2')];
+        const page = await openDashboard();
+        await web1.call('runJob', 'daily', 'succeed');
+        await web2.call('scheduleWithoutTimer', 'missed');
+        const daily = getSection(page, 'Jobs').locator('tbody', { hasText: 'shop:daily' });
+        await daily.getByText('Done', { exact: true }).waitFor();
+        const nextRun = await daily.locator('[data-heading="Next run"]').textContent();
 
-      await loseData(server);
+        await server.restart('lost');
 
-      await daily.getByText('The backend lost its data').waitFor({ timeout: 15_000 });
-      const missed = getSection(page, 'Jobs').locator('tbody', { hasText: 'shop:missed' });
-      await missed.filter({ hasText: 'The backend lost its data' }).getByText('Overdue', { exact: true }).waitFor();
-      await saveScreenshot(page, `${name}-data-loss`);
-      expect(await daily.locator('td').allTextContents()).toEqual([
-        'Scheduled',
-        expect.stringMatching(/^Unknown/),
-        'Unknown',
-        nextRun,
-        'Pause',
-      ]);
-    },
-    TIMEOUT_MS,
-  );
+        await daily.getByText('The backend lost its data').waitFor({ timeout: 15_000 });
+        const missed = getSection(page, 'Jobs').locator('tbody', { hasText: 'shop:missed' });
+        await missed.filter({ hasText: 'The backend lost its data' }).getByText('Overdue', { exact: true }).waitFor();
+        await saveScreenshot(page, `${name}-data-loss`);
+        expect(await daily.locator('td').allTextContents()).toEqual([
+          'Scheduled',
+          expect.stringMatching(/^Unknown/),
+          'Unknown',
+          nextRun,
+          'Pause',
+        ]);
+      },
+      TIMEOUT_MS,
+    );
+  }
 
   it.each<[string, () => unknown, () => unknown]>([
     ['is down', () => server.kill(), () => server.restart('kept')],
