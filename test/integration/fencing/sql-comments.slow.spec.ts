@@ -61,7 +61,8 @@ describe.each(ENGINES)('on %s, a lock inside a plain transaction of TypeORM', (e
         columns: { ...columns, lowest: { ...lowest, query: () => query().replace('\n', ' ') } },
       }),
     ];
-    source = await new DataSource({ type: engine, url: bank.url, entities }).initialize();
+    const driver = engine === 'postgres' ? {} : { multipleStatements: true };
+    source = await new DataSource({ type: engine, url: bank.url, entities, ...driver }).initialize();
     app = await boot({ providers: [{ provide: DataSource, useValue: source }] }, { backend: memory() });
   });
   afterAll(() => app.close().then(() => source.destroy()));
@@ -87,6 +88,7 @@ describe.each(ENGINES)('on %s, a lock inside a plain transaction of TypeORM', (e
 
   it.each([
     ['has a row lock with a comment', [`${READ} FOR /* the next */ UPDATE`, WRITE]],
+    ['has a row lock in the text of a savepoint', [`SAVEPOINT a; ${READ} FOR UPDATE`, READ, WRITE]],
     ['reads no table', ['/* from checkout */ SELECT 1', WRITE]],
     ['reads its own increment', [`/* a */ ${WRITE.replace('101', 'balance + 1')}`, `/* from b */ ${READ}`, WRITE]],
   ])('passes if it %s', async (_, statements) => {

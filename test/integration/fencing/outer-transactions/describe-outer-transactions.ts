@@ -94,6 +94,15 @@ export function describeOuterTransactions(
             await tx.append(row.balance);
           }),
       ],
+      [
+        'a row that gets its ID from an increment with a comment',
+        (tx) =>
+          locked(async () => {
+            await tx.query('/* counter */ UPDATE accounts SET balance = balance + 1 WHERE id = 1');
+            const rows = await tx.query('/* from checkout */ SELECT balance FROM accounts WHERE id = 1');
+            await tx.append((rows as [{ balance: number }])[0].balance);
+          }),
+      ],
       ['FOR UPDATE under the lock', (tx) => locked(() => tx.query(LOCK_ROW).then(() => deposit(tx)))],
       ['FOR UPDATE before the lock', (tx) => tx.query(LOCK_ROW).then(() => locked(() => deposit(tx)))],
       [

@@ -11,6 +11,9 @@ type Work<T = unknown> = (manager: TypeOrm.EntityManager) => Promise<T>;
 const TABLES = {
   posts: 'CREATE TABLE posts (id int PRIMARY KEY, version int NOT NULL DEFAULT 1, deletedAt datetime(6))',
   notes: 'CREATE TABLE notes (id int PRIMARY KEY, postId int, state int NOT NULL DEFAULT 7, KEY (postId))',
+  owners: 'CREATE TABLE owners (id int PRIMARY KEY)',
+  owner_tags: 'CREATE TABLE owner_tags (ownersId int, tagsId int, PRIMARY KEY (ownersId, tagsId))',
+  polls: 'CREATE TABLE polls (id int PRIMARY KEY, `select` int NOT NULL DEFAULT 7)',
   tags: 'CREATE TABLE tags (id int PRIMARY KEY)',
   post_tags: 'CREATE TABLE post_tags (postsId int, tagsId int, PRIMARY KEY (postsId, tagsId))',
 };
@@ -38,6 +41,12 @@ function defineEntities({ EntitySchema }: Library) {
       columns: { id, state: { type: 'int', default: 7 }, latest: { type: 'int', virtualProperty: true, query } },
       relations: { post: { type: 'many-to-one', target: 'posts', inverseSide: 'notes' } },
     }),
+    new EntitySchema<Record<string, unknown>>({
+      name: 'owners',
+      columns: { id },
+      relations: { tags: { type: 'many-to-many', target: 'tags', joinTable: { name: 'owner_tags' } } },
+    }),
+    new EntitySchema({ name: 'polls', columns: { id, select: { type: 'int', default: 7 } } }),
     new EntitySchema({ name: 'tags', columns: { id } }),
   ];
 }
@@ -57,6 +66,7 @@ export function describeTypeOrmReads(load: () => Library): void {
     });
     beforeEach(async () => {
       await bank.query('INSERT INTO posts (id) VALUES (1), (2)');
+      await bank.query('INSERT INTO owners VALUES (1)');
       await bank.query('INSERT INTO tags VALUES (1), (2)');
     });
     afterEach(() => (source.subscribers.length = 0));
@@ -103,8 +113,6 @@ export function describeTypeOrmReads(load: () => Library): void {
       manager.createQueryBuilder().insert().into('notes').values({ id });
     const readBack = async (builder: { execute(): Promise<{ generatedMaps: unknown[] }> }) =>
       (await builder.execute()).generatedMaps[0];
-    const findPost = (options: object) => (manager: TypeOrm.EntityManager) =>
-      manager.find('posts', { ...WITH_LOCK, ...options }).then(([post]) => post);
 
     describe.each<[string, Work, object]>([
       ['orIgnore()', (manager) => readBack(insertNote(manager, 2).orIgnore()), { state: 7 }],
@@ -122,32 +130,80 @@ export function describeTypeOrmReads(load: () => Library): void {
         { version: 6 },
       ],
       ['save() with a virtual column', (manager) => manager.save('notes', { id: 2 }), { state: 7 }],
-      ['a to-many @RelationId', (manager) => manager.findOne('posts', WITH_LOCK), { noteIds: [1], tagIds: [2] }],
-      ['loadRelationIds', findPost({ loadRelationIds: true }), { notes: [1], tags: [2] }],
-      [
-        'a relation that has its own query',
-        findPost({ relations: { tags: true }, relationLoadStrategy: 'query' }),
-        { tags: [{ id: 2 }] },
-      ],
     ])('for %s', (_, work, expected) => {
       it('return the newest rows', async () => {
         expect(await afterLock(work)).toMatchObject(expected);
       });
 
       it("do not exempt the application's next read", async () => {
-        const call = afterLock((manager) => work(manager).then(() => manager.findBy('notes', { id: 1 })));
+        const call = afterLock((manager) => work(manager).then(() => manager.findBy('tags', { id: 1 })));
         await expect(call).rejects.toMatchObject(OLD_SNAPSHOT);
       });
     });
 
-    it('are refused if they have a subquery, which their lock would not reach', async () => {
-      const call = afterLock(findPost({ relations: { notes: true }, relationLoadStrategy: 'query' }));
-      await expect(call).rejects.toMatchObject(OLD_SNAPSHOT);
+    it.each<[string, Work]>([
+      ['a to-many @RelationId', (manager) => manager.findOne('posts', WITH_LOCK)],
+      ['loadRelationIds', (manager) => manager.find('owners', { ...WITH_LOCK, loadRelationIds: true })],
+      [
+        "relationLoadStrategy: 'query'",
+        (manager) => manager.find('owners', { ...WITH_LOCK, relations: { tags: true }, relationLoadStrategy: 'query' }),
+      ],
+    ])('are refused for %s, because their lock would cause deadlocks under load', async (_, work) => {
+      await expect(afterLock(work)).rejects.toMatchObject(OLD_SNAPSHOT);
     });
 
     it('do not include the read of an afterLoad subscriber', async () => {
       source.subscribers.push({ afterLoad: (_, event) => event?.manager.count('tags') });
-      await expect(afterLock(findPost({}))).rejects.toMatchObject(OLD_SNAPSHOT);
+      await expect(afterLock((manager) => insertNote(manager, 2).execute())).rejects.toMatchObject(OLD_SNAPSHOT);
+    });
+
+    it('do not include the read of an afterQuery subscriber', async () => {
+      source.subscribers.push({
+        afterQuery: ({ query, manager }) => (query.includes('FROM `notes`') ? manager.count('tags') : undefined),
+      });
+      await expect(afterLock((manager) => insertNote(manager, 2).execute())).rejects.toMatchObject(OLD_SNAPSHOT);
+    });
+
+    it("return the newest row after an UPDATE that changes nothing, in an INSERT's subscriber", async () => {
+      let post: unknown;
+      source.subscribers.push({
+        async afterInsert({ manager }) {
+          post = await readBack(manager.createQueryBuilder().update('posts').set({ version: 5 }).whereEntity({ id: 1 }));
+        },
+      });
+      await afterLock((manager) => insertNote(manager, 2).execute());
+      expect(post).toMatchObject({ version: 5 });
+    });
+
+    it.each(['insert', 'save'] as const)('lock no other row after %s() of most rows of a table', async (method) => {
+      const notes = Array.from({ length: 50 }, (_, index) => ({ id: index + 2 }));
+      await bank.query('ANALYZE TABLE notes');
+      await afterLock(async (manager) => {
+        await (method === 'save' ? manager.save('notes', notes) : manager.insert('notes', notes));
+        await bank.query('SELECT id FROM notes WHERE id = 1 FOR UPDATE NOWAIT');
+      });
+      expect(notes.at(-1)).toMatchObject({ state: 7 });
+    });
+
+    it('let two calls insert a parent with a to-many @RelationId, and then its child', async () => {
+      meetAt('beforeQuery', /^INSERT INTO `notes`/);
+      const results = await runBoth(async (manager, id) => {
+        await manager.insert('posts', { id: id + 10 });
+        await manager.insert('notes', { id, post: { id: id + 10 } });
+      });
+      expect(results).toMatchObject([{ status: 'fulfilled' }, { status: 'fulfilled' }]);
+    });
+
+    it('do not take a column named `select` for a subquery', async () => {
+      const polls = await afterLock((manager) =>
+        manager.insert('polls', { id: 1 }).then(() => manager.findBy('polls', { id: 1 })),
+      );
+      expect(polls).toEqual([{ id: 1, select: 7 }]);
+    });
+
+    it('do not include a read of a new entity whose subquery would miss the lock', async () => {
+      const call = afterLock((manager) => manager.save('notes', { id: 2 }).then(() => manager.findBy('notes', { id: 2 })));
+      await expect(call).rejects.toMatchObject(OLD_SNAPSHOT);
     });
 
     it('let two calls ignore the same row without a deadlock', async () => {

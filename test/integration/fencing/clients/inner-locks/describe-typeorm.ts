@@ -76,6 +76,20 @@ export function describeTypeOrm(load: () => Library, { hasLevelOption = true } =
         ],
       ])('cannot call %s after its row lock', (_, read) => expect(afterLock(read)).rejects.toMatchObject(OLD_SNAPSHOT));
 
+      describe.each<[string, (manager: TypeOrm.EntityManager, id: number) => Promise<unknown>]>([
+        ['findBy()', async (manager, id) => (await manager.findBy('orders', { id }))[0]],
+        ['getOne()', (manager, id) => manager.createQueryBuilder('orders', 'o').where('o.id = :id', { id }).getOne()],
+        ['preload()', (manager, id) => manager.preload('orders', { id })],
+      ])('that has saved a new entity, and calls %s by key,', (_, read) => {
+        it.each([
+          ['that entity', { id: 2, state: 7 }],
+          ['a row that the old snapshot lacks', { id: 1, state: 0 }],
+        ])('finds %s', async (_name, order) => {
+          const found = afterLock((manager) => manager.save('orders', { id: 2, owner: 1 }).then(() => read(manager, order.id)));
+          expect(await found).toMatchObject(order);
+        });
+      });
+
       it('cannot read after its row lock on a query runner either', async () => {
         const { run, query, source } = await start();
         const call = run(async () => {

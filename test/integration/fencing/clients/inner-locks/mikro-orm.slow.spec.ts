@@ -1,6 +1,7 @@
 // The reads that MikroORM sends by itself, in an inner transaction that has locked a row after its caller has read.
 import type { EntityManager, MikroORM } from '@mikro-orm/postgresql';
 import { fencedTransaction, mikroOrmTransactions } from 'nestjs-locked/fencing';
+import { allowWarnings } from '../../../../support/allow-warnings.js';
 import { MYSQL_ENGINES, useBank } from '../../../../support/fencing/bank.fixture.js';
 import { createLocker } from '../../../../support/fencing/leases.fixture.js';
 import { type Driver, importDriver, MAJOR_VERSIONS } from '../../../../support/fencing/mikro-orm/versions.fixture.js';
@@ -98,6 +99,27 @@ describe.each(MYSQL_ENGINES)('on %s', (engine) => {
       );
     const sell = (ids: number[]) => async (em: EntityManager) => setStock(em, await findLocked(em, ids), 8);
 
+    /** Runs two calls under different keys and row locks. `second` starts once both have finished `first`. */
+    function runBoth(
+      first: (em: EntityManager, id: number) => Promise<unknown>,
+      second: (em: EntityManager, id: number) => Promise<unknown>,
+    ) {
+      const calls = [1, 2].map((id) => ({ id, ready: Promise.withResolvers<void>() }));
+      const run = async (em: EntityManager, { id, ready }: (typeof calls)[number]) => {
+        await em.execute(LOCK.replace('1', String(id)));
+        await first(em, id).finally(ready.resolve);
+        await Promise.all(calls.map((call) => call.ready.promise));
+        return await second(em, id);
+      };
+      const transact = (call: (typeof calls)[number]) =>
+        locker.using(`order:${call.id}`, (lease) =>
+          fencedTransaction(mikroOrmTransactions(orm.em), lease, (em) =>
+            em.count(Item).then(() => em.transactional((inner) => run(inner, call))),
+          ),
+        );
+      return Promise.allSettled(calls.map(transact));
+    }
+
     describe.each<[string, Work, object]>([
       ['a versioned entity', sell([1]), [{ stock: 8, version: 3 }]],
       ['several versioned entities', sell([1, 2]), [{ version: 3 }, { version: 3 }]],
@@ -141,22 +163,37 @@ describe.each(MYSQL_ENGINES)('on %s', (engine) => {
     });
 
     it('let two calls ignore the same row without a deadlock', async () => {
-      const hasIgnored = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
-      const ignore = async (em: EntityManager, index: number) => {
-        await em.execute(LOCK.replace('1', String(index + 1)));
+      const results = await runBoth(
         // This takes the same lock as the upsert's own INSERT, at a point where the two calls can meet.
-        await em.execute('INSERT IGNORE INTO bins (id) VALUES (1)').finally(hasIgnored[index]?.resolve);
-        await Promise.all(hasIgnored.map(({ promise }) => promise));
-        return await em.upsert(Bin, { id: 1 }, { onConflictAction: 'ignore' });
-      };
-      const calls = [0, 1].map((index) =>
-        locker.using(`order:${index}`, (lease) =>
-          fencedTransaction(mikroOrmTransactions(orm.em), lease, (em) =>
-            em.count(Item).then(() => em.transactional((inner) => ignore(inner, index))),
-          ),
-        ),
+        (em) => em.execute('INSERT IGNORE INTO bins (id) VALUES (1)'),
+        (em) => em.upsert(Bin, { id: 1 }, { onConflictAction: 'ignore' }),
       );
-      expect(await Promise.all(calls)).toMatchObject([{ stock: 10 }, { stock: 10 }]);
+      expect(results).toMatchObject([{ value: { stock: 10 } }, { value: { stock: 10 } }]);
+    });
+
+    describe('if two calls write most rows of a table, which the server then scans,', () => {
+      const addBin = (em: EntityManager, id: number) => em.execute(`INSERT INTO bins (id) VALUES (${id + 1})`);
+      const listBins = (id: number) => Array.from({ length: 50 }, (_, index) => ({ id: id * 100 + index }));
+
+      // The server would otherwise plan with the statistics of earlier tests.
+      beforeEach(() => bank.query('ANALYZE TABLE bins'));
+
+      it('lock no row after an INSERT', async () => {
+        const results = await runBoth(addBin, (em, id) => {
+          const bins = listBins(id).map((bin) => em.create(Bin, bin));
+          return flushed(em, bins.at(-1));
+        });
+        expect(results).toMatchObject([{ value: { stock: 7 } }, { value: { stock: 7 } }]);
+      });
+
+      it("cause a deadlock after an upsert, whose error names READ COMMITTED and is still MikroORM's", async () => {
+        // Knex prints this when the deadlock has removed its savepoint.
+        allowWarnings(/Transaction was implicitly committed/);
+        const results = await runBoth(addBin, (em, id) => em.upsertMany(Bin, listBins(id)));
+        const advice = expect.stringMatching(/Deadlock found .* READ COMMITTED.* gap locks/);
+        const reason = { name: 'DeadlockException', errno: 1213, message: advice, stack: advice };
+        expect(results.filter(({ status }) => status === 'rejected')).toMatchObject([{ reason }]);
+      });
     });
 
     it('pass at READ COMMITTED, as do those of the application', async () => {
