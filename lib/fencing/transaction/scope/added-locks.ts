@@ -5,7 +5,7 @@ import type { SnapshotTracker } from './snapshot.tracker.js';
 
 const DEADLOCK = 1213;
 const ADVICE =
-  'nestjs-locked has added a lock to a read that the ORM sends by itself, because the snapshot of the fenced transaction ' +
+  'nestjs-locked has added a lock to a read of the ORM, because the snapshot of the fenced transaction ' +
   'was too old. That lock can cause this deadlock. Run the fenced transaction at READ COMMITTED, unless its code relies on ' +
   'gap locks, that is, locks a range or a row that may be missing.';
 

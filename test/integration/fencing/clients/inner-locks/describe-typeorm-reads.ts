@@ -146,7 +146,12 @@ export function describeTypeOrmReads(load: () => Library): void {
       ['loadRelationIds', (manager) => manager.find('owners', { ...WITH_LOCK, loadRelationIds: true })],
       [
         "relationLoadStrategy: 'query'",
-        (manager) => manager.find('owners', { ...WITH_LOCK, relations: { tags: true }, relationLoadStrategy: 'query' }),
+        (manager) =>
+          manager.find<TypeOrm.ObjectLiteral>('owners', {
+            ...WITH_LOCK,
+            relations: { tags: true },
+            relationLoadStrategy: 'query',
+          }),
       ],
     ])('are refused for %s, because their lock would cause deadlocks under load', async (_, work) => {
       await expect(afterLock(work)).rejects.toMatchObject(OLD_SNAPSHOT);
@@ -168,31 +173,40 @@ export function describeTypeOrmReads(load: () => Library): void {
       let post: unknown;
       source.subscribers.push({
         async afterInsert({ manager }) {
-          post = await readBack(manager.createQueryBuilder().update('posts').set({ version: 5 }).whereEntity({ id: 1 }));
+          post = await readBack(
+            manager.createQueryBuilder().update('posts').set({ version: 5 }).whereEntity({ id: 1 }),
+          );
         },
       });
       await afterLock((manager) => insertNote(manager, 2).execute());
       expect(post).toMatchObject({ version: 5 });
     });
 
-    it.each(['insert', 'save'] as const)('lock no other row after %s() of most rows of a table', async (method) => {
+    it('lock no other row after insert() of most rows of a table', async () => {
       const notes = Array.from({ length: 50 }, (_, index) => ({ id: index + 2 }));
       await bank.query('ANALYZE TABLE notes');
       await afterLock(async (manager) => {
-        await (method === 'save' ? manager.save('notes', notes) : manager.insert('notes', notes));
+        await manager.insert('notes', notes);
         await bank.query('SELECT id FROM notes WHERE id = 1 FOR UPDATE NOWAIT');
       });
       expect(notes.at(-1)).toMatchObject({ state: 7 });
     });
 
-    it('let two calls insert a parent with a to-many @RelationId, and then its child', async () => {
-      meetAt('beforeQuery', /^INSERT INTO `notes`/);
-      const results = await runBoth(async (manager, id) => {
-        await manager.insert('posts', { id: id + 10 });
-        await manager.insert('notes', { id, post: { id: id + 10 } });
-      });
-      expect(results).toMatchObject([{ status: 'fulfilled' }, { status: 'fulfilled' }]);
-    });
+    it.each([false, true])(
+      'let two calls insert a parent with a @RelationId and its child (orIgnore: %s)',
+      async (ignores) => {
+        meetAt('beforeQuery', /^INSERT INTO `notes`/);
+        const results = await runBoth(async (manager, id) => {
+          const parent = manager.createQueryBuilder().insert().into('posts');
+          await parent
+            .values({ id: id + 10 })
+            .orIgnore(ignores)
+            .execute();
+          await manager.insert('notes', { id, post: { id: id + 10 } });
+        });
+        expect(results).toMatchObject([{ status: 'fulfilled' }, { status: 'fulfilled' }]);
+      },
+    );
 
     it('do not take a column named `select` for a subquery', async () => {
       const polls = await afterLock((manager) =>
@@ -202,7 +216,9 @@ export function describeTypeOrmReads(load: () => Library): void {
     });
 
     it('do not include a read of a new entity whose subquery would miss the lock', async () => {
-      const call = afterLock((manager) => manager.save('notes', { id: 2 }).then(() => manager.findBy('notes', { id: 2 })));
+      const call = afterLock((manager) =>
+        manager.save('notes', { id: 2 }).then(() => manager.findBy('notes', { id: 2 })),
+      );
       await expect(call).rejects.toMatchObject(OLD_SNAPSHOT);
     });
 

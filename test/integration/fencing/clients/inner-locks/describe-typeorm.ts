@@ -85,7 +85,9 @@ export function describeTypeOrm(load: () => Library, { hasLevelOption = true } =
           ['that entity', { id: 2, state: 7 }],
           ['a row that the old snapshot lacks', { id: 1, state: 0 }],
         ])('finds %s', async (_name, order) => {
-          const found = afterLock((manager) => manager.save('orders', { id: 2, owner: 1 }).then(() => read(manager, order.id)));
+          const found = afterLock((manager) =>
+            manager.save('orders', { id: 2, owner: 1 }).then(() => read(manager, order.id)),
+          );
           expect(await found).toMatchObject(order);
         });
       });
