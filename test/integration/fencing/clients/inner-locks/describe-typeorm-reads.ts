@@ -163,10 +163,15 @@ export function describeTypeOrmReads(load: () => Library): void {
     });
 
     it('do not include the read of an afterQuery subscriber', async () => {
+      const reads: Promise<unknown>[] = [];
       source.subscribers.push({
-        afterQuery: ({ query, manager }) => (query.includes('FROM `notes`') ? manager.count('tags') : undefined),
+        afterQuery({ query, manager }) {
+          // TypeORM 0.3 would leave a rejection of this hook unhandled.
+          if (query.includes('FROM `notes`')) reads.push(manager.count('tags').catch((error: unknown) => error));
+        },
       });
-      await expect(afterLock((manager) => insertNote(manager, 2).execute())).rejects.toMatchObject(OLD_SNAPSHOT);
+      await Promise.allSettled([afterLock((manager) => insertNote(manager, 2).execute())]);
+      expect(await Promise.all(reads)).toMatchObject([OLD_SNAPSHOT]);
     });
 
     it("return the newest row after an UPDATE that changes nothing, in an INSERT's subscriber", async () => {
@@ -195,6 +200,8 @@ export function describeTypeOrmReads(load: () => Library): void {
     it.each([false, true])(
       'let two calls insert a parent with a @RelationId and its child (orIgnore: %s)',
       async (ignores) => {
+        // Until the server has purged them, deleted rows would divide the gap.
+        await bank.query('TRUNCATE notes');
         meetAt('beforeQuery', /^INSERT INTO `notes`/);
         const results = await runBoth(async (manager, id) => {
           const parent = manager.createQueryBuilder().insert().into('posts');
