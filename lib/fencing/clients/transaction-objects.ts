@@ -3,25 +3,29 @@
  * code that needs it. This file recognizes such objects by their shape, without importing a client. publisher.ts looks
  * for them in the arguments of `emitAsync()`, to tell whether the event's publisher has a transaction open.
  *
- * Thousands of events can be searched at the same moment, and they may share thousands of rows. So the search is bounded,
- * and it examines small objects and last fields first, because a transaction is usually beside the data, not inside it.
+ * Thousands of events can be searched at the same moment, and they may share thousands of rows. So the result for each object is
+ * reused for a second, and a search takes time only for the objects that its event does not share.
  */
 
+import { systemClock } from '../../core/time/clock.js';
 import { ignoreErrors } from '../../core/util/ignore-errors.js';
 import { hasMethods } from '../transaction/client/transaction-client.js';
 import { getTransaction } from './prisma/prisma.internals.js';
 
 /** Reaches the manager in `[{ context: { manager } }]`. */
 const MAX_DEPTH = 2;
-/** How many objects one search examines at each depth. */
-const MAX_OBJECTS = 128;
-/** Only this many items are examined: the first of an array, and the last of a table. */
+/** The further items of an array are taken to be like its first ones. */
 const MAX_ITEMS = 16;
-/** An object with more fields is taken to be a table of data. */
-const MAX_FIELDS = 256;
+/** A transaction can begin or end, so a result is not kept for longer. */
+const REUSE_MS = 1_000;
 
-/** The last fields of each table. Even counting its fields is too slow to repeat for each event. */
-const tables = new WeakMap<object, string[]>();
+interface Result {
+  readonly hasTransaction: boolean;
+  readonly until: number;
+}
+
+/** The results of searches in the fields of objects, by the remaining depth of the search. */
+const resultsByDepth = new Map<number, WeakMap<object, Result>>();
 
 /** The members through which the clients report an open transaction. */
 interface Candidate {
@@ -51,21 +55,18 @@ const IS_TRANSACTION: Readonly<Record<string, (value: Candidate) => boolean>> = 
 };
 
 /** Whether one of the values, or a field in them, is the object of an open transaction. */
-export function carriesTransaction(values: readonly unknown[]): boolean {
-  let objects = values.filter(isCandidate).slice(0, MAX_OBJECTS);
+export function carriesTransaction(values: readonly unknown[], depth = MAX_DEPTH): boolean {
+  return values.filter(isCandidate).some((value) => isTransaction(value) || (depth > 0 && hasInFields(value, depth)));
+}
 
-  for (let depth = 0; depth < MAX_DEPTH; depth++) {
-    if (objects.some(isTransaction)) return true;
+function hasInFields(value: object, depth: number): boolean {
+  const results = resultsByDepth.getOrInsertComputed(depth, () => new WeakMap());
+  const known = results.get(value);
+  if (known && systemClock.mono() < known.until) return known.hasTransaction;
 
-    const fieldLists = objects.map((value) => ignoreErrors(() => listFields(value).filter(isCandidate)) ?? []);
-    const smallestFirst = fieldLists.sort((a, b) => a.length - b.length).values();
-    objects = smallestFirst
-      .flatMap((fields) => fields.reverse())
-      .take(MAX_OBJECTS)
-      .toArray();
-  }
-
-  return objects.some(isTransaction);
+  const hasTransaction = carriesTransaction(ignoreErrors(() => listFields(value)) ?? [], depth - 1);
+  results.set(value, { hasTransaction, until: systemClock.mono() + REUSE_MS });
+  return hasTransaction;
 }
 
 function isCandidate(value: unknown): value is object {
@@ -80,17 +81,8 @@ function isTransaction(value: Candidate): boolean {
 
 /** Calls no getter, which could load a lazy relation. */
 function listFields(value: object): unknown[] {
-  return listFieldNames(value).map((name): unknown => Object.getOwnPropertyDescriptor(value, name)?.value);
-}
-
-function listFieldNames(value: object): PropertyKey[] {
-  if (Array.isArray(value)) return value.keys().take(MAX_ITEMS).toArray();
-  const known = tables.get(value);
-  if (known) return known;
-
-  const names = Object.getOwnPropertyNames(value);
-  if (names.length <= MAX_FIELDS) return names;
-  const last = names.slice(-MAX_ITEMS);
-  tables.set(value, last);
-  return last;
+  const names: PropertyKey[] = Array.isArray(value)
+    ? value.keys().take(MAX_ITEMS).toArray()
+    : Object.getOwnPropertyNames(value);
+  return names.map((name): unknown => Object.getOwnPropertyDescriptor(value, name)?.value);
 }

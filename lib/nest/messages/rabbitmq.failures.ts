@@ -12,8 +12,6 @@ import type { AmqpMessage } from './rabbitmq.channel.js';
 
 /** A count stays behind if another consumer gets the redelivery. */
 const MEMORY_MS = 3_600_000;
-/** When the table is full, a count of this age is taken to have stayed behind. */
-const STALE_MS = 60_000;
 const MAX_COUNTS = 10_000;
 
 interface Count {
@@ -30,10 +28,7 @@ export class FailureCounts {
   /** Call this when the event is requeued. */
   save(message: AmqpMessage, failures: number): void {
     this.#removeExpired();
-    const [oldest] = this.#counts;
-    const isOldestStale = oldest !== undefined && oldest.expiresAt - MEMORY_MS + STALE_MS < systemClock.mono();
-    if (isOldestStale && this.#counts.size >= MAX_COUNTS) this.#removeOldest(oldest.digest);
-    // Evicting a recent count would reset all counts in turn. This way, the counted events reach their limit and make room.
+    // Evicting the oldest count would reset all counts in turn. This way, the counted events reach their limit and make room.
     if (this.#counts.size >= MAX_COUNTS) return;
 
     const count = { digest: getDigest(message), failures, expiresAt: systemClock.mono() + MEMORY_MS };

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import http, { type Server, type ServerResponse } from 'node:http';
+import http, { type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import http2 from 'node:http2';
 import { jest } from '@jest/globals';
 import {
@@ -190,6 +190,11 @@ describe.each([
     class AppModule {}
 
     app = await NestFactory.create(AppModule, createAdapter(), { logger: false });
+    // The whole body arrives before its parser starts, as it does behind a session store.
+    app.use((request: IncomingMessage, _response: unknown, next: () => void) => {
+      if (request.headers['x-delay']) void until(() => request.complete).then(() => next());
+      else next();
+    });
     await app.listen(0, '127.0.0.1');
     [url, locks, otherProcess] = [await app.getUrl(), app.get(LockService), new Locker(createBackend())];
 
@@ -265,6 +270,22 @@ describe.each([
       await until(() => started.length > 0);
       expect(started).toEqual(['sent']);
     });
+
+    it.each(['during the guard', 'during its wait'])(
+      'runs after a success %s, behind an async middleware',
+      async (when) => {
+        const headers = { prefer: 'respond-async', ...(sendOver === overHttp1 && { 'x-delay': 'yes' }) };
+        await otherProcess.using('order', async () => {
+          const { closed } = await send(route, { headers });
+          if (when === 'during the guard') response.writeHead(202).end();
+          else guardGate.open();
+          await closed;
+          guardGate.open();
+        });
+        await until(() => started.length > 0);
+        expect(started).toEqual(['sent']);
+      },
+    );
 
     // The handler would read an empty body, and report a success.
     it.each(['during the guard', 'during its wait'])(

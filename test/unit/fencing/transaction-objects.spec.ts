@@ -1,4 +1,6 @@
 // The transaction here is an imitation. Those of real clients are in fencing/clients/event-publishers.slow.spec.ts.
+import { jest } from '@jest/globals';
+import { systemClock } from '../../../lib/core/time/clock.js';
 import { carriesTransaction } from '../../../lib/fencing/clients/transaction-objects.js';
 
 const manager = { queryRunner: { isTransactionActive: true } };
@@ -8,6 +10,10 @@ const toRecord = (values: unknown[]): object =>
   Object.fromEntries(values.map((value, id) => [`id${String(id)}`, value]));
 
 describe('carriesTransaction()', () => {
+  let now = 0;
+  beforeEach(() => void jest.spyOn(systemClock, 'mono').mockImplementation(() => now));
+  afterEach(() => jest.restoreAllMocks());
+
   const rows = createList(4_000, (id) => ({ id }));
   const wideRow = toRecord(createList(200, String));
 
@@ -23,23 +29,49 @@ describe('carriesTransaction()', () => {
     ['a field of the argument after 150 objects', [toRecord(rows.slice(0, 150)), { manager }]],
     ['a nested field after 150 objects', [{ byId: toRecord(rows.slice(0, 150)), context: { manager } }]],
     ['a nested field after eight lists', [{ ...toRecord(createList(8, () => rows)), context: { manager } }]],
+    ['a field before 4,000 objects', [{ manager, ...toRecord(rows) }]],
+    [
+      'a nested field before nine lists',
+      [{ context: { manager, ...toRecord(rows.slice(0, 20)) }, ...toRecord(createList(9, () => [...rows])) }],
+    ],
     ['a field of every row', [rows.map((row) => ({ row, manager }))]],
     ['an item of a tuple', [[rows, 'sold', manager]]],
   ])('finds %s', (_title, args) => {
     expect(carriesTransaction(args)).toBe(true);
   });
 
-  it.each<[string, (createRow: () => object) => unknown[]]>([
-    ['an array', (createRow) => [{ rows: createList(4_000, createRow) }]],
-    ['a record', (createRow) => [{ rows: toRecord(createList(4_000, createRow)) }]],
-    ['nested records', (createRow) => [toRecord(createList(40, () => toRecord(createList(100, createRow))))]],
-    ['the arguments', (createRow) => createList(4_000, createRow)],
-  ])('examines few of the 4,000 rows in %s', (_title, createArgs) => {
-    const examined = new Set<object>();
-    const createRow = (): object => new Proxy({}, { get: (row) => void examined.add(row) });
+  it.each<[string, (createRow: () => object) => unknown]>([
+    ['an array', (createRow) => createList(4_000, createRow)],
+    ['a record', (createRow) => toRecord(createList(4_000, createRow))],
+    ['nested records', (createRow) => toRecord(createList(40, () => toRecord(createList(100, createRow))))],
+  ])('examines the 4,000 rows in %s only for the first event that shares them', (_title, createShared) => {
+    let reads = 0;
+    const shared = createShared(() => new Proxy({}, { get: () => void (reads += 1) }));
+    const search = (id: number) => carriesTransaction([{ id, shared }, shared]);
 
-    expect(carriesTransaction(createArgs(createRow))).toBe(false);
-    expect(examined.size).toBeLessThanOrEqual(128);
+    expect(search(0)).toBe(false);
+    const readsOfFirst = reads;
+    expect([createList(10, search).includes(true), reads]).toEqual([false, readsOfFirst]);
+    expect(reads).toBeGreaterThan(0);
+  });
+
+  it('examines few items of an array that only one event has', () => {
+    const examined = new Set<object>();
+
+    carriesTransaction([createList(4_000, () => new Proxy({}, { get: (row) => void examined.add(row) }))]);
+
+    expect(examined.size).toBe(16);
+  });
+
+  it('searches an object again after a second, because its transaction may have begun or ended', () => {
+    const queryRunner = { isTransactionActive: false };
+    const payload = { context: { manager: { queryRunner } } };
+    expect(carriesTransaction([payload])).toBe(false);
+
+    queryRunner.isTransactionActive = true;
+    now += 1_001;
+
+    expect(carriesTransaction([payload])).toBe(true);
   });
 
   it.each([

@@ -37,12 +37,12 @@ describe('the failure counts of requeued events', () => {
     expect(counts.take(createMessage(LIMIT))).toBe(1);
   });
 
-  it('makes room for a new count if the oldest one was left a minute ago', () => {
+  it('evicts no old count either, because its event may only be far back in a long queue', () => {
     const counts = createFullCounts();
-    const later = systemClock.mono() + 60_001;
+    const later = systemClock.mono() + 1_800_000;
     jest.spyOn(systemClock, 'mono').mockReturnValue(later);
     counts.save(createMessage(LIMIT), 1);
-    expect([LIMIT, 0, 1].map((id) => counts.take(createMessage(id)))).toEqual([1, 0, 1]);
+    expect(counts.take(createMessage(0))).toBe(1);
   });
 
   it('forgets the counts that no redelivery has taken for an hour', () => {
