@@ -37,7 +37,7 @@ const program: Command = new Command('npm run bench --')
   .option('--only <a,b>', 'run only the baseline and the cases whose names contain one of these strings', '')
   .option(
     '--compare-with <path>',
-    'add another build: a built checkout, or a file from npm pack (repeatable)',
+    'add another build: a file from npm pack, or a built checkout, such as . for this one (repeatable)',
     addBuild,
   )
   .addOption(

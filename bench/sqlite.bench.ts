@@ -1,32 +1,32 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Benchmark, Measure } from './support/benchmark.js';
-import { runInChild } from './support/child.js';
+import type { Benchmark } from './support/benchmark.js';
+import { createContest } from './support/contest.js';
+import { PAIR_TURN_MS } from './support/pairs.js';
 import { barePairs, lockedPairs } from './sqlite.work.js';
 
 const LOCKED = 'acquire + release';
 
-async function withTemporaryFile<T>(work: (file: string) => Promise<T>): Promise<T> {
+async function withTemporaryFolder<T>(work: (folder: string) => Promise<T>): Promise<T> {
   const folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-bench-'));
   try {
-    return await work(join(folder, 'locks.db'));
+    return await work(folder);
   } finally {
     await rm(folder, { recursive: true, force: true });
   }
 }
 
-const measureBare: Measure = ({ ms }) =>
-  withTemporaryFile((file) => runInChild('sqlite.work', barePairs, { file, ms }));
-const measureLocked: Measure = ({ ms }) =>
-  withTemporaryFile((file) => runInChild('sqlite.work', lockedPairs, { file, ms }));
-
 export const sqliteUncontended: Benchmark = {
   name: 'SQLite, one process, one uncontended key',
-  settings: 'the same table, WAL, synchronous = NORMAL, file in the temporary folder',
+  settings: 'the same table, WAL, synchronous = NORMAL, a file for each case in the temporary folder',
   ownCases: [LOCKED],
-  cases: {
-    'bare INSERT + DELETE': measureBare,
-    [LOCKED]: measureLocked,
-  },
+  ...createContest<string>({
+    turnMs: PAIR_TURN_MS,
+    withServers: withTemporaryFolder,
+    cases: {
+      'bare INSERT + DELETE': (processes, folder) => processes.start('sqlite.work', barePairs, folder),
+      [LOCKED]: (processes, folder) => processes.start('sqlite.work', lockedPairs, folder),
+    },
+  }),
 };

@@ -1,25 +1,22 @@
 import { randomUUID } from 'node:crypto';
 import { createRequire } from 'node:module';
+import { join } from 'node:path';
 import type BetterSqlite3 from 'better-sqlite3';
 import { Locker } from 'nestjs-locked/core';
 import { sqlite } from 'nestjs-locked/sqlite';
 import { lockTableDdl } from 'nestjs-locked/typeorm';
-import type { Metrics } from './support/benchmark.js';
-import { timePairs } from './support/pairs.js';
+import type { Measure } from './support/benchmark.js';
+import { preparePairs } from './support/pairs.js';
 
 // `npm run bench` provides it through NODE_PATH, which `import` ignores.
 const openDatabase = (file: string): BetterSqlite3.Database =>
   (createRequire(import.meta.url)('better-sqlite3') as typeof BetterSqlite3)(file);
 
-export interface SqliteOptions {
-  readonly file: string;
-  /** How long to measure, in ms. */
-  readonly ms: number;
-}
+const getOwnFile = (folder: string): string => join(folder, `${String(process.pid)}.db`);
 
 /** Baseline for a lock in a table: inserts and deletes a row, on a single connection. */
-export async function barePairs({ file, ms }: SqliteOptions): Promise<Metrics> {
-  const database = openDatabase(file);
+export function barePairs(folder: string): Promise<Measure> {
+  const database = openDatabase(getOwnFile(folder));
   database.pragma('journal_mode = WAL');
   database.pragma('synchronous = NORMAL');
   database.exec(lockTableDdl('better-sqlite3', 'bare'));
@@ -27,23 +24,19 @@ export async function barePairs({ file, ms }: SqliteOptions): Promise<Metrics> {
     'INSERT INTO bare (name, owner, first_token, last_token, expires_at) VALUES (?, ?, ?, ?, ?)',
   );
   const remove = database.prepare('DELETE FROM bare WHERE name = ? AND owner = ?');
-  const metrics = await timePairs(ms, () => {
+  return preparePairs(() => {
     const owner = randomUUID();
     const now = Date.now();
     insert.run('key', owner, now * 1000, now * 1000 + 63, now + 10_000);
     remove.run('key', owner);
     return Promise.resolve();
   });
-  database.close();
-  return metrics;
 }
 
-export async function lockedPairs({ file, ms }: SqliteOptions): Promise<Metrics> {
-  const locks = new Locker(sqlite({ file }));
-  const metrics = await timePairs(ms, async () => {
+export function lockedPairs(folder: string): Promise<Measure> {
+  const locks = new Locker(sqlite({ file: getOwnFile(folder) }));
+  return preparePairs(async () => {
     const lease = await locks.acquire('key');
     await lease.release();
   });
-  await locks.close();
-  return metrics;
 }

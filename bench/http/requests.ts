@@ -9,17 +9,23 @@ let lastId = 0;
  *
  * @returns the number of requests
  */
-export async function sendRequests(url: string, shouldContinue: (sent: number) => boolean): Promise<number> {
+type SendRequests = (shouldContinue: (sent: number) => boolean) => Promise<number>;
+
+/** Runs `work` with a client that keeps its connections open. */
+export async function withClient<T>(url: string, work: (sendRequests: SendRequests) => Promise<T>): Promise<T> {
   const agent = new Agent({ keepAlive: true });
-  let sent = 0;
-  const sendInTurn = async (): Promise<void> => {
-    while (shouldContinue(sent)) {
-      sent++;
-      await sendRequest(`${url}/${String(++lastId)}`, agent);
-    }
+  const sendRequests: SendRequests = async (shouldContinue) => {
+    let sent = 0;
+    const sendInTurn = async (): Promise<void> => {
+      while (shouldContinue(sent)) {
+        sent++;
+        await sendRequest(`${url}/${String(++lastId)}`, agent);
+      }
+    };
+    await Promise.all(Array.from({ length: CONNECTIONS }, sendInTurn));
+    return sent;
   };
-  await Promise.all(Array.from({ length: CONNECTIONS }, sendInTurn)).finally(() => agent.destroy());
-  return sent;
+  return await work(sendRequests).finally(() => agent.destroy());
 }
 
 function sendRequest(url: string, agent: Agent): Promise<void> {

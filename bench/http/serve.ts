@@ -1,21 +1,20 @@
 import { Module, type ModuleMetadata } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 
-/**
- * Serves an application on Express until the parent disconnects, and answers each of the parent's messages with the CPU
- * time of this process, in µs.
- *
- * @returns the URL of the application
- */
-export async function serve(metadata: ModuleMetadata): Promise<string> {
+/** Returns the URL of an application, and the CPU time that its process has used. */
+export type ReadStatus = () => Promise<{ readonly url: string; readonly cpuMicros: number }>;
+
+/** Serves an application on Express until the process ends. */
+export async function serve(metadata: ModuleMetadata): Promise<ReadStatus> {
   @Module(metadata)
   class AppModule {}
 
   const app = await NestFactory.create(AppModule, { logger: ['error', 'warn'] });
   await app.listen(0, '127.0.0.1');
-  process.on('message', () => {
+  const url = await app.getUrl();
+
+  return () => {
     const { user, system } = process.cpuUsage();
-    process.send?.(user + system);
-  });
-  return await app.getUrl();
+    return Promise.resolve({ url, cpuMicros: user + system });
+  };
 }

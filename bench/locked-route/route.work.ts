@@ -1,6 +1,6 @@
 import { Controller, type ExecutionContext, Get, type ModuleMetadata, Param } from '@nestjs/common';
 import { open as openSetNx } from '../adapters/raw.js';
-import { serve } from '../http/serve.js';
+import { type ReadStatus, serve } from '../http/serve.js';
 import { acquireOrThrow } from '../support/adapter.js';
 import type { RouteLock } from './names.js';
 
@@ -10,7 +10,7 @@ interface RouteOptions {
 }
 
 /** Serves a route that locks the order in its path, and does nothing else. */
-export async function serveLockedRoute({ lock, redisUrl }: RouteOptions): Promise<string> {
+export async function serveLockedRoute({ lock, redisUrl }: RouteOptions): Promise<ReadStatus> {
   const define = { 'SET NX': defineSetNx, '@UseLock': defineUseLock, '@Locked': defineLocked }[lock];
   return await serve(await define(redisUrl));
 }

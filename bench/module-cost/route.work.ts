@@ -8,7 +8,7 @@ import {
 } from '@nestjs/common';
 import { APP_INTERCEPTOR } from '@nestjs/core';
 import type { Observable } from 'rxjs';
-import { serve } from '../http/serve.js';
+import { type ReadStatus, serve } from '../http/serve.js';
 
 export interface RouteOptions {
   readonly redisUrl: string;
@@ -32,7 +32,7 @@ class PassThroughInterceptor implements NestInterceptor {
   }
 }
 
-export async function serveEmptyRoute({ redisUrl, hasModule, hasInterceptor }: RouteOptions): Promise<string> {
+export async function serveEmptyRoute({ redisUrl, hasModule, hasInterceptor }: RouteOptions): Promise<ReadStatus> {
   const imports: DynamicModule[] = [];
   if (hasModule) {
     const { LockModule } = await import('nestjs-locked');

@@ -1,19 +1,23 @@
-import type { Benchmark, Measure } from '../support/benchmark.js';
-import { runInChild } from '../support/child.js';
+import type { Benchmark } from '../support/benchmark.js';
+import { createContest, type StartCase } from '../support/contest.js';
 import { NESTJS_LOCKED } from '../support/subject.js';
-import { measureOneKey } from './mongodb.work.js';
+import { lockOneKey } from './mongodb.work.js';
 import { withReplicaSet } from './with-mongodb.js';
 
-const createCase =
-  (module: string): Measure =>
-  ({ ms }) =>
-    withReplicaSet((url) => runInChild('mongodb/mongodb.work', measureOneKey, { module, url, ms }));
+function createCase(module: string): StartCase<string> {
+  return (processes, url) => processes.start('mongodb/mongodb.work', lockOneKey, { module, url });
+}
 
 export const mongodbUncontended: Benchmark = {
   name: 'MongoDB replica set of one member, one process, one key, uncontended',
   settings: 'journaled majority writes in both cases',
-  cases: {
-    'bare insertOne + deleteOne': createCase('mongodb/document'),
-    [NESTJS_LOCKED]: createCase(`mongodb/${NESTJS_LOCKED}`),
-  },
+  ...createContest({
+    // A pair takes a few ms.
+    turnMs: 100,
+    withServers: withReplicaSet,
+    cases: {
+      'bare insertOne + deleteOne': createCase('mongodb/document'),
+      [NESTJS_LOCKED]: createCase(`mongodb/${NESTJS_LOCKED}`),
+    },
+  }),
 };

@@ -1,7 +1,8 @@
-import type { Metrics } from '../support/benchmark.js';
-import { keyName, type PairOptions, timeAdapter } from '../support/pairs.js';
+import type { Measure } from '../support/benchmark.js';
+import { openPair, ownKeyName, type PairOptions, preparePairs } from '../support/pairs.js';
 
-/** Measures one worker on one uncontended key. */
-export function measureOneKey(options: PairOptions): Promise<Metrics> {
-  return timeAdapter(options, () => keyName(0));
+/** One caller on one uncontended key. */
+export async function lockOneKey(options: PairOptions): Promise<Measure> {
+  const pair = await openPair(options);
+  return await preparePairs(() => pair(ownKeyName(0)));
 }

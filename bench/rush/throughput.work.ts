@@ -1,6 +1,6 @@
 import { Locker } from 'nestjs-locked/core';
 import type { Metrics } from '../support/benchmark.js';
-import { countPairs } from '../support/pairs.js';
+import { countPairs, type Pair } from '../support/pairs.js';
 import { openBackend, type Target } from './open-backend.js';
 
 /** One caller for each key, which acquires and releases it in a loop. */
@@ -12,7 +12,10 @@ interface Callers extends Target {
 export async function lockFreeKeys({ keys, ms, ...target }: Callers): Promise<Metrics> {
   const locker = new Locker(await openBackend(target));
   await locker.ping();
-  const metrics = await countPairs(ms, keys, (key) => locker.using(target.prefix + key, () => undefined));
+  const pair: Pair = (key) => locker.using(target.prefix + key, () => undefined);
+  // The first run is the warm-up.
+  await countPairs(ms, keys, pair);
+  const metrics = await countPairs(ms, keys, pair);
   await locker.close();
   return metrics;
 }

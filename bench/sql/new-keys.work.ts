@@ -1,8 +1,9 @@
-import type { Metrics } from '../support/benchmark.js';
-import { keyName, type PairOptions, timeAdapter } from '../support/pairs.js';
+import type { Measure } from '../support/benchmark.js';
+import { openPair, ownKeyName, type PairOptions, preparePairs } from '../support/pairs.js';
 
-/** Measures one worker that uses each key only once, as with a key per order. */
-export function measureNewKeys(options: PairOptions): Promise<Metrics> {
+/** One caller that uses each key only once, as with a key per order. */
+export async function lockNewKeys(options: PairOptions): Promise<Measure> {
+  const pair = await openPair(options);
   let last = 0;
-  return timeAdapter(options, () => keyName(++last));
+  return await preparePairs(() => pair(ownKeyName(++last)));
 }

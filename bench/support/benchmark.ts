@@ -21,6 +21,8 @@ export interface Benchmark {
   readonly settings: string;
   /** Whether a higher or a lower first metric is better. Selects the best variant of a case. */
   readonly better?: 'more' | 'less';
+  /** Divides each round into turns of this length, in which the cases alternate. See `contest.ts`. */
+  readonly turnMs?: number;
   /** Sets up and removes what all rounds share. */
   readonly around?: (runRounds: () => Promise<void>) => Promise<void>;
   /** Whether each case stands alone, so that `--only` can leave out the first. */

@@ -1,21 +1,18 @@
 import { acquireOrThrow, loadAdapter } from './adapter.js';
-import type { Metrics } from './benchmark.js';
-import { percentile } from './statistics.js';
+import type { Measure, Metrics } from './benchmark.js';
+import { median } from './statistics.js';
 
 /** Acquires and releases a key. */
 export type Pair = (key: string) => Promise<void>;
 
-/** Node optimizes a function after a few thousand calls, not after a fixed time. */
-const WARM_UP_PAIRS = 10_000;
-const MAX_WARM_UP_MS = 4_000;
+/** A turn has hundreds of pairs on a local server. */
+export const PAIR_TURN_MS = 50;
 
-/** Runs for at least `ms`, then continues until it reaches `WARM_UP_PAIRS` or the time limit. */
-export async function warmUp(ms: number, pair: () => Promise<unknown>): Promise<void> {
-  const start = performance.now();
-  let pairs = 0;
-  for (; performance.now() < start + ms; pairs++) await pair();
-  for (; pairs < WARM_UP_PAIRS && performance.now() < start + MAX_WARM_UP_MS; pairs++) await pair();
-}
+/** Node optimizes a function after a few thousand calls, not after a fixed time. */
+const WARM_UP_PAIRS = 20_000;
+const MAX_WARM_UP_MS = 5_000;
+/** Precedes each turn, because the process has been idle. */
+const LEAD_MS = 5;
 
 /** Runs pairs one after another for `ms`, and returns the time of each in µs. */
 export async function timeEach(ms: number, pair: () => Promise<unknown>): Promise<number[]> {
@@ -30,52 +27,57 @@ export async function timeEach(ms: number, pair: () => Promise<unknown>): Promis
   return micros;
 }
 
-/** Warms up, then measures the latency of sequential acquire-release pairs. */
-export async function timePairs(ms: number, pair: () => Promise<unknown>): Promise<Metrics> {
-  await warmUp(ms, pair);
-  const micros = await timeEach(ms, pair);
-  const seconds = micros.reduce((sum, time) => sum + time, 0) / 1e6;
-  return { 'p50 µs': percentile(micros, 50), 'p99 µs': percentile(micros, 99), 'pairs/s': micros.length / seconds };
+/** Warms up, and returns the function that measures a turn of sequential pairs. */
+export async function preparePairs(pair: () => Promise<unknown>): Promise<Measure> {
+  const until = performance.now() + MAX_WARM_UP_MS;
+  for (let pairs = 0; pairs < WARM_UP_PAIRS && performance.now() < until; pairs++) await pair();
+
+  return async ({ ms }) => {
+    await timeEach(LEAD_MS, pair);
+    const cpu = process.cpuUsage();
+    const micros = await timeEach(ms, pair);
+    const { user, system } = process.cpuUsage(cpu);
+    return { 'p50 µs': median(micros), 'client CPU µs': (user + system) / micros.length };
+  };
 }
 
 export interface PairOptions {
   /** The name of an adapter. */
   readonly module: string;
   readonly url: string;
-  readonly ms: number;
 }
 
-/** Like {@link timePairs}, for an adapter and keys that are free. */
-export async function timeAdapter({ module, url, ms }: PairOptions, getKey: () => string): Promise<Metrics> {
+/** Opens an adapter, for keys that are free. */
+export async function openPair({ module, url }: PairOptions): Promise<Pair> {
   const adapter = await (await loadAdapter(module)).open({ url, leaseMs: 10_000, waitMs: 15_000, retryMs: 10 });
-  try {
-    return await timePairs(ms, async () => {
-      const release = await acquireOrThrow(adapter, getKey());
-      await release();
-    });
-  } finally {
-    await adapter.close();
-  }
+  return async (key) => {
+    const release = await acquireOrThrow(adapter, key);
+    await release();
+  };
 }
 
 export function keyName(i: number): string {
   return `key ${String(i)}`;
 }
 
-/** Warms up, then measures the throughput of concurrent workers that each acquire and release their own key. */
+/** The cases of a comparison share their server, so each process has its own keys. */
+const OWN_PREFIX = `${String(process.pid).padStart(7, '0')}:`;
+
+export function ownKeyName(i: number): string {
+  return OWN_PREFIX + String(i);
+}
+
+/** Measures the throughput of concurrent workers that each acquire and release their own key. */
 export async function countPairs(ms: number, keys: number, pair: Pair): Promise<Metrics> {
-  const measureRate = async (durationMs: number): Promise<number> => {
-    const start = performance.now();
-    let pairs = 0;
-    const worker = async (key: string): Promise<void> => {
-      for (; performance.now() < start + durationMs; pairs++) await pair(key);
-    };
-    await Promise.all(Array.from({ length: keys }, (_, i) => worker(keyName(i))));
-    return pairs / ((performance.now() - start) / 1000);
-  };
-  await measureRate(ms);
   const cpu = process.cpuUsage();
-  const pairsPerSecond = await measureRate(ms);
+  const start = performance.now();
+  let pairs = 0;
+  const worker = async (key: string): Promise<void> => {
+    for (; performance.now() < start + ms; pairs++) await pair(key);
+  };
+  await Promise.all(Array.from({ length: keys }, (_, i) => worker(ownKeyName(i))));
+
+  const seconds = (performance.now() - start) / 1000;
   const { user, system } = process.cpuUsage(cpu);
-  return { 'pairs/s': pairsPerSecond, 'CPU µs/pair': (user + system) / (pairsPerSecond * (ms / 1000)) };
+  return { 'pairs/s': pairs / seconds, 'CPU µs/pair': (user + system) / pairs };
 }

@@ -1,93 +1,74 @@
-/*
- * V8 needs thousands of sales to optimise this much code. Each case therefore keeps its
- * process for all rounds. The processes share the servers, and only one of them works at a time.
- */
-
-import type { ChildProcess } from 'node:child_process';
 import type { SqlEngine } from '../../../test/support/servers/sql-engines.js';
 import { withRedis } from '../../redis/with-redis.js';
-import type { Benchmark, Metrics } from '../../support/benchmark.js';
-import { getChildFolder, receive, startChild, stopChild } from '../../support/child.js';
-import { assertNoViolations, NESTJS_LOCKED } from '../../support/subject.js';
+import type { Benchmark } from '../../support/benchmark.js';
+import { createContest, type StartCase } from '../../support/contest.js';
+import { NESTJS_LOCKED } from '../../support/subject.js';
 import { CPU_METRICS, SET_NX } from '../fenced/case-names.js';
 import type { Urls } from '../fenced/sellers.js';
-import { countWrongStocks, createTables } from '../fenced/stock.js';
+import { assertStocks, createTables } from '../fenced/stock.js';
 import { ENGINE_NAMES } from '../support/cases.js';
 import { withSqlServer } from '../support/with-sql-server.js';
-import { type Batch, type BatchResult, serveBatches } from './cpu.work.js';
+import { type Batch, serveBatches } from './cpu.work.js';
 import type { ShopOptions } from './shop.js';
 
 const PRODUCTS = [1, 2, 3, 4, 5, 6, 7, 8];
+/** V8 needs thousands of sales to optimise this much code. */
 const WARM_UP_CALLS_EACH = 1_000;
-/** These calls precede each measurement, and reopen the connections that the idle pool has closed. */
-const LEAD_CALLS_EACH = 20;
+/** These calls precede each measurement, because the process has been idle. */
+const LEAD_CALLS_EACH = 3;
 
-class Contest {
-  /** By lock and build. */
-  readonly #children = new Map<string, ChildProcess>();
-  readonly #sales: (readonly number[])[] = [];
+interface Servers {
+  readonly urls: Urls;
+  /** The product of each sale of all cases, by batch. */
+  readonly sales: (readonly number[])[];
+}
 
-  constructor(private readonly urls: Urls) {}
+function createCase(lock: ShopOptions['lock']): StartCase<Servers> {
+  return async (processes, { urls, sales }) => {
+    const runBatch = await processes.start('sql/cpu/cpu.work', serveBatches, { ...urls, lock });
 
-  async measure(lock: ShopOptions['lock'], ms: number): Promise<Metrics> {
-    const key = `${lock} ${getChildFolder()}`;
-    const child = this.#children.get(key) ?? (await this.#start(key, lock));
-    await this.#run(child, 'sell', LEAD_CALLS_EACH);
-    const sale = await this.#run(child, 'sell', 1, ms);
-    await this.#run(child, 'read', LEAD_CALLS_EACH);
-    const read = await this.#run(child, 'read', 1, ms / 2);
-    const wrong = await countWrongStocks(this.urls.url, this.#sales.flat());
-    assertNoViolations('a wrong stock', wrong, { module: lock, retryMs: 0 });
-    return { [CPU_METRICS.sale]: sale, [CPU_METRICS.read]: read };
-  }
+    /** @returns the CPU time per call, in µs */
+    const run = async (operation: Batch['operation'], callsEach: number, ms = 0): Promise<number> => {
+      const { cpuMicros, calls } = await runBatch({ operation, products: PRODUCTS, callsEach, ms });
+      if (operation === 'sell') sales.push(calls);
+      return cpuMicros / calls.length;
+    };
 
-  async close(): Promise<void> {
-    for (const child of this.#children.values()) await stopChild(child);
-  }
+    // The operations alternate, so that the shared code is optimised for both.
+    for (const operation of ['read', 'sell', 'read', 'sell'] as const) await run(operation, WARM_UP_CALLS_EACH / 2);
 
-  async #start(key: string, lock: ShopOptions['lock']): Promise<ChildProcess> {
-    const child = startChild('sql/cpu/cpu.work', serveBatches, { ...this.urls, lock });
-    this.#children.set(key, child);
-    process.stderr.write(`    warming up process ${String(child.pid)} …\n`);
-    await receive(child);
-    // In turns, so that the shared code is optimised for both operations.
-    for (const operation of ['read', 'sell', 'read', 'sell'] as const)
-      await this.#run(child, operation, WARM_UP_CALLS_EACH / 2);
-    return child;
-  }
+    return async ({ ms }) => {
+      await run('sell', LEAD_CALLS_EACH);
+      const sale = await run('sell', 1, ms);
+      await run('read', LEAD_CALLS_EACH);
+      const read = await run('read', 1, ms / 2);
+      return { [CPU_METRICS.sale]: sale, [CPU_METRICS.read]: read };
+    };
+  };
+}
 
-  /** @returns the CPU time per call, in µs */
-  async #run(child: ChildProcess, operation: Batch['operation'], callsEach: number, ms = 0): Promise<number> {
-    child.send({ operation, products: PRODUCTS, callsEach, ms } satisfies Batch);
-    const { cpuMicros, calls } = (await receive(child)) as BatchResult;
-    if (operation === 'sell') this.#sales.push(calls);
-    return cpuMicros / calls.length;
-  }
+function withServers(engine: SqlEngine, work: (servers: Servers) => Promise<void>): Promise<void> {
+  return withRedis(({ url: redisUrl }) =>
+    withSqlServer(engine, async (url) => {
+      const servers: Servers = { urls: { url, redisUrl }, sales: [] };
+      await createTables(url, PRODUCTS.length);
+      await work(servers);
+      await assertStocks(url, servers.sales.flat());
+    }),
+  );
 }
 
 export function sqlCpu(engine: SqlEngine): Benchmark {
-  let contest: Contest;
   return {
     name: `${ENGINE_NAMES[engine]}, the CPU time of a NestJS application: ${String(PRODUCTS.length)} callers on distinct keys`,
     settings:
       'the sell() of docs/guides/database-writes.md, and a read without a lock; both cases use the same TypeORM code and lock in Redis; ' +
       `warm-up: ${String(WARM_UP_CALLS_EACH * PRODUCTS.length)} calls of each; checks the stock of every product`,
     better: 'less',
-    around: (runRounds) =>
-      withRedis(({ url: redisUrl }) =>
-        withSqlServer(engine, async (url) => {
-          await createTables(url, PRODUCTS.length);
-          contest = new Contest({ url, redisUrl });
-          try {
-            await runRounds();
-          } finally {
-            await contest.close();
-          }
-        }),
-      ),
-    cases: {
-      [SET_NX]: ({ ms }) => contest.measure('SET NX', ms),
-      [NESTJS_LOCKED]: ({ ms }) => contest.measure('fenced', ms),
-    },
+    ...createContest<Servers>({
+      turnMs: 100,
+      withServers: (work) => withServers(engine, work),
+      cases: { [SET_NX]: createCase('SET NX'), [NESTJS_LOCKED]: createCase('fenced') },
+    }),
   };
 }

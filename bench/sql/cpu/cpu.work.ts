@@ -1,4 +1,3 @@
-import { on } from 'node:events';
 import { openShop, type Shop, type ShopOptions } from './shop.js';
 
 /** Each product has one caller, which repeats the operation until it has reached both `ms` and `callsEach`. */
@@ -9,19 +8,16 @@ export interface Batch {
   readonly callsEach: number;
 }
 
-export interface BatchResult {
+interface BatchResult {
   /** The user and system time of the whole process, in µs. */
   readonly cpuMicros: number;
   /** The product of each call. */
   readonly calls: readonly number[];
 }
 
-/** Runs the batches that the parent sends, until it disconnects. */
-export async function serveBatches(options: ShopOptions): Promise<void> {
-  const messages = on(process, 'message') as AsyncIterable<[Batch]>;
+export async function serveBatches(options: ShopOptions): Promise<(batch: Batch) => Promise<BatchResult>> {
   const shop = await openShop(options);
-  process.send?.({ ready: true });
-  for await (const [batch] of messages) process.send?.(await runBatch(shop, batch));
+  return (batch) => runBatch(shop, batch);
 }
 
 async function runBatch(shop: Shop, { operation, products, ms, callsEach }: Batch): Promise<BatchResult> {

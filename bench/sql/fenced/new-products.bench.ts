@@ -1,12 +1,7 @@
-import { withSql } from '../../../test/support/clients/with-sql.js';
-import type { TcpProxy } from '../../../test/support/proxy/tcp-proxy.js';
 import type { SqlEngine } from '../../../test/support/servers/sql-engines.js';
-import type { Benchmark, Measure, Metrics } from '../../support/benchmark.js';
-import { runInChild } from '../../support/child.js';
-import { untilMonotonic } from '../../support/monotonic.js';
-import { timeEach } from '../../support/pairs.js';
-import { StartBarrier } from '../../support/start-barrier.js';
-import { assertNoViolations, NESTJS_LOCKED } from '../../support/subject.js';
+import type { Benchmark } from '../../support/benchmark.js';
+import { createContest, type StartCase } from '../../support/contest.js';
+import { NESTJS_LOCKED } from '../../support/subject.js';
 import { ENGINE_NAMES } from '../support/cases.js';
 import {
   ADVISORY_LOCKS,
@@ -17,72 +12,68 @@ import {
   SET_NX,
   WITH_TYPEORM,
 } from './case-names.js';
-import { type Phase, runSales } from './new-products.work.js';
+import { type SaleResult, sellNewProducts } from './new-products.work.js';
 import type { Method } from './sellers.js';
-import { countWrongStocks, createTables } from './stock.js';
+import { addProducts, assertStocks, createTables } from './stock.js';
 import { DELAY, DELAY_MS, type ProxiedServers, withProxiedServers } from './wire.js';
 
-const WARM_UP: Phase = { from: 0, until: 2_000 };
-/** The pause after a phase, in which its remaining sales finish. Each request then belongs to one phase. */
-const GAP_MS = 400;
-/** The last part of that pause, which belongs to what follows. */
-const LEAD_MS = 50;
-/** More than a process can sell, even without the delay. */
-const PRODUCTS_PER_MS = 4;
+/** A sale takes up to 20 ms. */
+const TURN_MS = 200;
+/** The warm-up has no delay, and ends at whichever limit comes first. */
+const WARM_UP = { salesEach: 2_000, ms: 3_000 };
 
-async function measureSales(
-  method: Method,
-  ms: number,
-  { database, redis }: ProxiedServers,
-  requests: readonly number[],
-): Promise<Metrics> {
-  const { url } = database;
-  const measured: Phase = { from: WARM_UP.until + GAP_MS, until: WARM_UP.until + GAP_MS + ms };
-  const productsEach = measured.until * PRODUCTS_PER_MS;
-  await createTables(url, PROCESSES * productsEach);
+interface Servers extends ProxiedServers {
+  /** The time of each request through either proxy. */
+  readonly requests: readonly number[];
+  /** The products that all cases have sold. */
+  readonly sold: number[];
+}
 
-  const barrier = new StartBarrier(PROCESSES);
-  const addDelays = async (): Promise<number> => {
-    const delayedFrom = (await barrier.startAt) + measured.from - LEAD_MS;
-    await untilMonotonic(delayedFrom);
-    for (const proxy of [database, redis]) proxy.add(DELAY, 'toServer');
-    return delayedFrom;
-  };
-  const input = { method, url, redisUrl: redis.url, phases: [WARM_UP, measured], closeAt: measured.until + GAP_MS };
-  const children = Array.from({ length: PROCESSES }, (_, i) =>
-    runInChild('sql/fenced/new-products.work', runSales, { ...input, firstProduct: 1 + i * productsEach }, barrier),
-  );
-  const [delayedFrom, logs] = await Promise.all([addDelays(), Promise.all(children)]);
-  const roundTrips = requests.filter((at) => at >= delayedFrom && at < delayedFrom + ms + GAP_MS).length;
+function createCase(method: Method): StartCase<Servers> {
+  return async (processes, { url, database, redis, requests, sold }) => {
+    const input = { method, url: database.url, redisUrl: redis.url };
+    const sellers = await Promise.all(
+      Array.from({ length: PROCESSES }, () => processes.start('sql/fenced/new-products.work', sellNewProducts, input)),
+    );
 
-  const products = logs.flat().map(({ product }) => product);
-  assertNoViolations('a wrong stock', await countWrongStocks(url, products), { module: method.lock, retryMs: 0 });
+    const sell = async (productsEach: number, ms: number): Promise<SaleResult[]> => {
+      const all = await addProducts(url, PROCESSES * productsEach);
+      const results = await Promise.all(sellers.map((seller) => seller({ products: all.splice(0, productsEach), ms })));
+      sold.push(...results.flatMap((result) => result.sold));
+      return results;
+    };
+    await sell(WARM_UP.salesEach, WARM_UP.ms);
 
-  const sales = logs.flat().filter(({ at }) => at >= measured.from - LEAD_MS);
-  return {
-    'sales/s': sales.filter(({ at }) => at < measured.until).length / (ms / 1000),
-    'round trips': roundTrips / sales.length,
+    return async ({ ms }) => {
+      // The process has been idle, and its pool may have closed its connection.
+      await sell(1, ms);
+
+      const delays = [database, redis].map((proxy) => proxy.add(DELAY, 'toServer'));
+      const earlierRequests = requests.length;
+      // Every sale has more than one round trip, so the products outlast the turn.
+      const results = await sell(ms / DELAY_MS, ms);
+      for (const delay of delays) delay.remove();
+
+      const sales = results.flatMap((result) => result.sold).length;
+      return {
+        'sales/s': results.reduce((sum, result) => sum + (result.sold.length * 1000) / result.ms, 0),
+        'round trips': (requests.length - earlierRequests) / sales,
+      };
+    };
   };
 }
 
-/** Timers are coarse, so the proxy adds more than the nominal delay. */
-async function timeRoundTrip(proxy: TcpProxy): Promise<number> {
-  const delay = proxy.add(DELAY, 'toServer');
-  const micros = await withSql(proxy.url, (query) => timeEach(200, () => query('SELECT 1')));
-  delay.remove();
-  return micros.reduce((sum, each) => sum + each) / micros.length / 1000;
+function withServers(engine: SqlEngine, work: (servers: Servers) => Promise<void>): Promise<void> {
+  const requests: number[] = [];
+  return withProxiedServers(engine, requests, async (proxied) => {
+    const sold: number[] = [];
+    await createTables(proxied.url, 0);
+    await work({ ...proxied, requests, sold });
+    await assertStocks(proxied.url, sold);
+  });
 }
 
 export function sqlNewProducts(engine: SqlEngine): Benchmark {
-  const measure =
-    (method: Method): Measure =>
-    ({ ms }) => {
-      const requests: number[] = [];
-      return withProxiedServers(engine, requests, async (servers) => {
-        const roundTripMs = await timeRoundTrip(servers.database);
-        return { ...(await measureSales(method, ms, servers, requests)), 'SELECT 1, ms': roundTripMs };
-      });
-    };
   return {
     name: `${ENGINE_NAMES[engine]}, a sale of a new product each time: ${String(PROCESSES)} processes with one caller each`,
     settings:
@@ -91,16 +82,20 @@ export function sqlNewProducts(engine: SqlEngine): Benchmark {
       'nestjs-locked: default options, a fenced ' +
       'transaction, and unless stated a registered pool with the lock in Redis; checks the stock of every product',
     better: 'more',
-    cases: {
-      [ROW_LOCK]: measure({ lock: 'row' }),
-      [ADVISORY_LOCKS[engine]]: measure({ lock: 'advisory' }),
-      [SET_NX]: { '10 ms': measure({ lock: 'SET NX', retryMs: 10 }) },
-      [onTypeorm(ROW_LOCK)]: measure({ lock: 'row', client: 'TypeORM' }),
-      [onTypeorm(ADVISORY_LOCKS[engine])]: measure({ lock: 'advisory', client: 'TypeORM' }),
-      [onTypeorm(SET_NX)]: { '10 ms': measure({ lock: 'SET NX', retryMs: 10, client: 'TypeORM' }) },
-      [NESTJS_LOCKED]: measure({ lock: 'fenced', client: 'pool', backend: 'redis' }),
-      [WITH_TYPEORM]: measure({ lock: 'fenced', client: 'TypeORM', backend: 'redis' }),
-      [IN_DATABASE]: measure({ lock: 'fenced', client: 'pool', backend: 'database' }),
-    },
+    ...createContest<Servers>({
+      turnMs: TURN_MS,
+      withServers: (work) => withServers(engine, work),
+      cases: {
+        [ROW_LOCK]: createCase({ lock: 'row' }),
+        [ADVISORY_LOCKS[engine]]: createCase({ lock: 'advisory' }),
+        [SET_NX]: createCase({ lock: 'SET NX', retryMs: 10 }),
+        [onTypeorm(ROW_LOCK)]: createCase({ lock: 'row', client: 'TypeORM' }),
+        [onTypeorm(ADVISORY_LOCKS[engine])]: createCase({ lock: 'advisory', client: 'TypeORM' }),
+        [onTypeorm(SET_NX)]: createCase({ lock: 'SET NX', retryMs: 10, client: 'TypeORM' }),
+        [NESTJS_LOCKED]: createCase({ lock: 'fenced', client: 'pool', backend: 'redis' }),
+        [WITH_TYPEORM]: createCase({ lock: 'fenced', client: 'TypeORM', backend: 'redis' }),
+        [IN_DATABASE]: createCase({ lock: 'fenced', client: 'pool', backend: 'database' }),
+      },
+    }),
   };
 }

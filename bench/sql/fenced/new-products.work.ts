@@ -1,42 +1,35 @@
-import { monotonicMs, untilMonotonic } from '../../support/monotonic.js';
-import { waitForStart } from '../../support/start-barrier.js';
 import { type Method, openSeller, type Urls } from './sellers.js';
-
-/** A period in which each process sells in a loop. The times are in ms since the start. */
-export interface Phase {
-  readonly from: number;
-  readonly until: number;
-}
 
 interface SaleOptions extends Urls {
   readonly method: Method;
-  readonly phases: readonly Phase[];
-  /** The first of the products that only this process sells. */
-  readonly firstProduct: number;
-  /** In ms since the start. */
-  readonly closeAt: number;
 }
 
-export interface Sale {
-  readonly product: number;
-  /** When the call returned, in ms since the start. */
-  readonly at: number;
+/** The process sells the products in order, until the time is over or none is left. */
+interface SaleTurn {
+  readonly products: readonly number[];
+  readonly ms: number;
 }
 
-export async function runSales({ method, phases, firstProduct, closeAt, ...urls }: SaleOptions): Promise<Sale[]> {
-  const seller = await openSeller(method, urls);
-  const sales: Sale[] = [];
-  const startAt = await waitForStart();
-  for (const { from, until } of phases) {
-    await untilMonotonic(startAt + from);
-    while (monotonicMs() < startAt + until) {
-      const product = firstProduct + sales.length;
-      await seller.sell(product);
-      sales.push({ product, at: monotonicMs() - startAt });
+export interface SaleResult {
+  readonly sold: readonly number[];
+  /** The time until the last sale had ended. */
+  readonly ms: number;
+}
+
+export async function sellNewProducts({
+  method,
+  ...urls
+}: SaleOptions): Promise<(turn: SaleTurn) => Promise<SaleResult>> {
+  const sell = await openSeller(method, urls);
+
+  return async ({ products, ms }) => {
+    const sold: number[] = [];
+    const start = performance.now();
+    for (const product of products) {
+      await sell(product);
+      sold.push(product);
+      if (performance.now() >= start + ms) break;
     }
-  }
-  // Closing sends requests, which must not count as round trips of a sale.
-  await untilMonotonic(startAt + closeAt);
-  await seller.close();
-  return sales;
+    return { sold, ms: performance.now() - start };
+  };
 }

@@ -19,11 +19,8 @@ export interface Urls {
   readonly redisUrl: string;
 }
 
-interface Seller {
-  /** Locks the product, decrements its stock, commits and unlocks. */
-  sell(product: number): Promise<unknown>;
-  close(): Promise<unknown>;
-}
+/** Locks the product, decrements its stock, commits and unlocks. */
+type Sell = (product: number) => Promise<unknown>;
 
 const BEGIN = { name: 'begin', text: 'START TRANSACTION' };
 const COMMIT = { name: 'commit', text: 'COMMIT' };
@@ -33,20 +30,18 @@ const RELEASE_LOCK = { name: 'unlock', text: 'SELECT RELEASE_LOCK(?)' };
 
 const getKey = (product: number): string => `product:${String(product)}`;
 
-export async function openSeller(method: Method, { url, redisUrl }: Urls): Promise<Seller> {
+/** The connections stay open until the process ends. */
+export async function openSeller(method: Method, { url, redisUrl }: Urls): Promise<Sell> {
   if (method.lock !== 'fenced') return await openPeer(method, { url, redisUrl });
   const decrement = createDecrement(url);
   const client = await openClient(method.client, url);
   const inDatabase = detectEngine(url) === 'postgres' ? postgres : mysql;
   const locker = new Locker(method.backend === 'redis' ? redis({ url: redisUrl }) : inDatabase({ url }));
-  return {
-    sell: (product) => locker.using(getKey(product), (lease) => client.fenced(lease, (run) => decrement(run, product))),
-    close: () => Promise.all([locker.close(), client.close()]),
-  };
+  return (product) => locker.using(getKey(product), (lease) => client.fenced(lease, (run) => decrement(run, product)));
 }
 
 /** Without a client, a peer uses prepared statements on one connection. */
-async function openPeer(method: Method, { url, redisUrl }: Urls): Promise<Seller> {
+async function openPeer(method: Method, { url, redisUrl }: Urls): Promise<Sell> {
   const decrement = createDecrement(url, method.lock === 'row' ? 'FOR UPDATE' : '');
   const database = await (method.client ? openClient(method.client, url) : openConnection(url));
   const isPostgres = detectEngine(url) === 'postgres';
@@ -59,19 +54,16 @@ async function openPeer(method: Method, { url, redisUrl }: Urls): Promise<Seller
     const unlock = (run: Run): Promise<unknown> => run(RELEASE_LOCK, [String(product)]);
     return database.plain(work, method.lock === 'advisory' && !isPostgres ? unlock : undefined);
   };
-  if (method.lock !== 'SET NX') return { sell: transact, close: () => database.close() };
+  if (method.lock !== 'SET NX') return transact;
   const setNx = openSetNx({ url: redisUrl, leaseMs: 10_000, waitMs: 60_000, retryMs: method.retryMs });
-  return {
-    sell: async (product) => {
-      const release = await acquireOrThrow(setNx, getKey(product));
-      await transact(product);
-      await release();
-    },
-    close: () => Promise.all([setNx.close(), database.close()]),
+  return async (product) => {
+    const release = await acquireOrThrow(setNx, getKey(product));
+    await transact(product);
+    await release();
   };
 }
 
-async function openConnection(url: string): Promise<Omit<Client, 'fenced'>> {
+async function openConnection(url: string): Promise<Pick<Client, 'plain'>> {
   const database = await openDatabase({ url, connections: 1 });
   const run: Run = (statement, values) => database.run(statement, values);
   return {
@@ -81,6 +73,5 @@ async function openConnection(url: string): Promise<Omit<Client, 'fenced'>> {
       await run(COMMIT);
       await afterCommit?.(run);
     },
-    close: () => database.close(),
   };
 }

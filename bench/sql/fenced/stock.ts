@@ -8,14 +8,21 @@ export const BUSY_PRODUCT = 0;
 export const INITIAL_STOCK = 1_000_000_000;
 
 /** Creates the fence table, and the stock of the products 0 to `lastProduct`. */
-export function createTables(url: string, lastProduct: number): Promise<void> {
-  const engine = detectEngine(url);
-  const last = String(lastProduct);
-  const ids = engine === 'postgres' ? `generate_series(0, ${last}) AS seq` : `seq_0_to_${last}`;
-  return withSql(url, async (query) => {
-    await query(fenceTableDdl(engine));
+export async function createTables(url: string, lastProduct: number): Promise<void> {
+  await withSql(url, async (query) => {
+    await query(fenceTableDdl(detectEngine(url)));
     await query('CREATE TABLE stock (id integer PRIMARY KEY, remaining integer NOT NULL)');
-    await query(`INSERT INTO stock SELECT seq, ${String(INITIAL_STOCK)} FROM ${ids}`);
+  });
+  await addProducts(url, lastProduct + 1);
+}
+
+/** Adds products with the initial stock, and returns their IDs. */
+export function addProducts(url: string, count: number): Promise<number[]> {
+  return withSql(url, async (query) => {
+    const [row] = await query('SELECT COALESCE(MAX(id) + 1, 0) AS id FROM stock');
+    const ids = Array.from({ length: count }, (_, i) => Number(row?.['id']) + i);
+    await query(`INSERT INTO stock VALUES ${ids.map((id) => `(${String(id)}, ${String(INITIAL_STOCK)})`).join(', ')}`);
+    return ids;
   });
 }
 
@@ -32,10 +39,11 @@ export function createDecrement(url: string, lockClause = ''): (run: Run, produc
   };
 }
 
-/** Counts the products whose stock is not exactly the initial stock minus their sales. */
-export async function countWrongStocks(url: string, soldProducts: readonly number[]): Promise<number> {
+/** Throws if the stock of a product is not exactly the initial stock minus their sales. */
+export async function assertStocks(url: string, soldProducts: readonly number[]): Promise<void> {
   const sold = new Map<unknown, number>();
   for (const product of soldProducts) sold.set(product, (sold.get(product) ?? 0) + 1);
   const rows = await withSql(url, (query) => query('SELECT id, remaining FROM stock'));
-  return rows.filter(({ id, remaining }) => remaining !== INITIAL_STOCK - (sold.get(id) ?? 0)).length;
+  const wrong = rows.filter(({ id, remaining }) => remaining !== INITIAL_STOCK - (sold.get(id) ?? 0));
+  if (wrong.length > 0) throw new Error(`${String(wrong.length)} products have a wrong stock.`);
 }
