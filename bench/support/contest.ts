@@ -10,7 +10,7 @@ import { getChildFolder, receive, startChild, stopChild } from './child.js';
 import { type Contestant, serveTurns, type TakeTurn } from './contestant.work.js';
 
 /** The processes of one comparison. They stay alive until its last round has ended. */
-export class Processes {
+class Processes {
   readonly #children: ChildProcess[] = [];
 
   /**

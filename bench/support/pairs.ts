@@ -5,7 +5,7 @@ import { median } from './statistics.js';
 /** Acquires and releases a key. */
 export type Pair = (key: string) => Promise<void>;
 
-/** A turn has hundreds of pairs on a local server. */
+/** Long enough for the median of many pairs. */
 export const PAIR_TURN_MS = 50;
 
 /** Node optimizes a function after a few thousand calls, not after a fixed time. */

@@ -13,7 +13,7 @@ import type { ShopOptions } from './shop.js';
 
 const PRODUCTS = [1, 2, 3, 4, 5, 6, 7, 8];
 /** V8 needs thousands of sales to optimise this much code. */
-const WARM_UP_CALLS_EACH = 1_000;
+const WARM_UP_CALLS_EACH = 2_000;
 /** These calls precede each measurement, because the process has been idle. */
 const LEAD_CALLS_EACH = 3;
 

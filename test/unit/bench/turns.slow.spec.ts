@@ -1,3 +1,4 @@
+import { jest } from '@jest/globals';
 import type { Benchmark, Measure } from '../../../bench/support/benchmark.js';
 import { measureCases, WARM_UP_TURNS } from '../../../bench/support/measure.js';
 import { listRatios, type Samples } from '../../../bench/support/samples.js';
