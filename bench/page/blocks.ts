@@ -1,3 +1,4 @@
+import { RAW } from '../redis/names.js';
 import { formatTable, formatValue } from '../support/format.js';
 import { getMedian, getRatio, LOCKED } from './comparisons.js';
 import { renderCrowdBlocks } from './crowd-blocks.js';
@@ -15,13 +16,13 @@ import { renderSummary } from './summary-block.js';
 import { listSummaryRows } from './summary-rows.js';
 
 const THROUGHPUT: readonly (readonly [label: string, benchmark: string, metric: string, subject: string])[] = [
-  ['64 callers in one process, each with its own key', 'redis-new-keys', '64 workers, locks/s', LOCKED],
+  ['64 callers in one process, each with its own key', 'redis-callers-64', 'pairs/s', LOCKED],
   ['4 processes with 25 callers each, on one key', 'redis-contended', 'grants/s', LOCKED],
   ['the same with `handOver: false`', 'redis-contended', 'grants/s', `${LOCKED}, handover off`],
 ];
 
 function renderThroughput(): string {
-  const baseline = 'raw SET NX PX';
+  const baseline = RAW;
   const rows = THROUGHPUT.map(([label, benchmark, metric, subject]) => [
     label,
     subject === LOCKED ? formatValue(getMedian(benchmark, baseline, metric)) : 'as above',
@@ -32,20 +33,22 @@ function renderThroughput(): string {
 }
 
 function renderEnvironment(): string {
-  const results = PLAN.flatMap(({ name }) => readResult(name) ?? []);
-  const namesBySource = new Map<string, string[]>();
-  for (const { name } of PLAN) {
+  const saved = PLAN.flatMap(({ name }) => {
     const result = readResult(name);
-    if (!result) continue;
-    const source = `**Version ${result.version}, commit ${result.commit},** on ${result.machine}`;
-    namesBySource.set(source, [...(namesBySource.get(source) ?? []), `\`${name}\``]);
-  }
+    return result ? { label: `\`${name}\``, result } : [];
+  });
   const list = (texts: readonly string[]): string => [...new Set(texts)].join(', ');
-  const versions = results.flatMap((result) => Object.entries(result.versions).map((pair) => pair.join(' ')));
-  return [
-    ...[...namesBySource].map(([source, names]) => `- ${source}: ${list(names)}`),
-    `- **Versions:** ${list(versions)}`,
-  ].join('\n');
+
+  const bySource = Map.groupBy(
+    saved,
+    ({ result }) => `**Version ${result.version}, commit ${result.commit},** on ${result.machine}`,
+  );
+  const sources = [...bySource].flatMap(([source, group]) => {
+    const versions = group.flatMap(({ result }) => Object.entries(result.versions).map((pair) => pair.join(' ')));
+    return [`- ${source}: ${list(group.map(({ label }) => label))}`, `  - Versions: ${list(versions)}`];
+  });
+  const inTurns = saved.flatMap(({ label, result }) => (result.turnMs === undefined ? [] : label));
+  return [...sources, `- **Measured in turns:** ${list(inTurns)}`].join('\n');
 }
 
 /** Returns the generated parts of the performance page and of README.md, by the name in their markers. */

@@ -38,6 +38,7 @@ export function createPageTasks(entries: readonly PlanEntry[], { getBenchmark, r
       versions: { Node: process.versions.node, ...takeVersions(), ...packageVersions },
       seconds,
       rounds,
+      turnMs: bench.turnMs,
       better: bench.better,
       rows,
     });

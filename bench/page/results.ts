@@ -16,6 +16,8 @@ export interface Result {
   readonly versions: Readonly<Record<string, string>>;
   readonly seconds: number;
   readonly rounds: number;
+  /** The length of a turn, if the cases alternated within each round. */
+  readonly turnMs?: number | undefined;
   readonly better?: 'more' | 'less' | undefined;
   readonly rows: readonly Samples[];
 }

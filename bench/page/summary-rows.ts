@@ -1,6 +1,7 @@
 // The rows of the table at the top of the page. In each, a lower value is better.
 import { ROUTE_METRIC } from '../locked-route/names.js';
 import { COST_METRICS, INTERCEPTED, PLAIN } from '../module-cost/names.js';
+import { RAW, UNAWAITED, VERROU } from '../redis/names.js';
 import {
   CPU_METRICS,
   NEW_PRODUCT_PROCESSES,
@@ -48,7 +49,7 @@ function listModuleRows(): SummaryRow[] {
       label: 'Start: the imports',
       comparedWith,
       unit: 'ms',
-      ...listRounds(benchmark, COST_METRICS.importTime, PLAIN.baseline),
+      ...listRounds('imports', COST_METRICS.importTime, PLAIN.baseline),
     },
     {
       label: 'A route without a lock',
@@ -86,8 +87,11 @@ function listRouteRows(): SummaryRow[] {
 function listFreeLockRows(): SummaryRow[] {
   const insert = 'insert and delete';
   const rows: [label: string, comparedWith: string, benchmark: string, baseline: string, subject?: string][] = [
-    ['A free lock on Redis', '`SET NX`', 'redis-new-keys', 'raw SET NX PX'],
-    ['', 'Verrou', 'redis-new-keys', 'Verrou'],
+    ['A free lock on Redis', '`SET NX`', 'redis-new-keys', RAW],
+    ['', 'Verrou', 'redis-new-keys', VERROU],
+    ['The same at a round trip of 1 ms', '`SET NX`', 'redis-new-keys-1ms', RAW],
+    ['', 'Verrou', 'redis-new-keys-1ms', VERROU],
+    ['The same with `awaitRelease: false`', '`SET NX`', 'redis-new-keys-1ms', RAW, UNAWAITED],
     ['A free lock on PostgreSQL', insert, 'postgres-new-keys', 'bare, DELETE with asynchronous commit'],
     ['A free lock on MariaDB', insert, 'mariadb-new-keys', 'bare INSERT + DELETE'],
     ['A free lock on SQLite', insert, 'sqlite-uncontended', 'bare INSERT + DELETE', 'acquire + release'],
