@@ -37,7 +37,7 @@ jobs:
         with:
           node-version: 26
       - name: Check the tag, and read its section of the changelog
-        run: node scripts/release-notes.mjs "$GITHUB_REF_NAME" > notes.md
+        run: node scripts/release-notes.ts "$GITHUB_REF_NAME" > notes.md
       - run: npm run audit
       # npm accepts provenance only if the package names the repository that built it.
       - run: npm pkg set repository.type=git "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"

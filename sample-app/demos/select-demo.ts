@@ -14,7 +14,7 @@ interface DemoEntry {
   readonly create: (argv: readonly string[]) => Demo;
 }
 
-/** The demos of `npm start -- <name>`. When you add an option to a demo, add it to `scripts/start.mjs` too. */
+/** The demos of `npm start -- <name>`. When you add an option to a demo, add it to `scripts/start.ts` too. */
 const DEMOS: ReadonlyMap<string, DemoEntry> = new Map([
   ['cache', { summary: 'cache stampede protection', create: createCacheDemo }],
   ['jobs', { summary: 'a cron job that runs once per tick on four instances', create: createJobsDemo }],

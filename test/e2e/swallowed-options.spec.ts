@@ -15,7 +15,7 @@ it('`npm start` detects every demo option that npm consumed because `--` was mis
   expect([...options]).toEqual(expect.arrayContaining(['buyers', 'ticks', 'lock', 'json']));
 
   const npmConfig = Object.fromEntries([...options].map((option) => [`npm_config_${option}`, 'true']));
-  const { output } = await runNode(['scripts/start.mjs', 'jobs'], { env: { ...process.env, ...npmConfig } });
+  const { output } = await runNode(['scripts/start.ts', 'jobs'], { env: { ...process.env, ...npmConfig } });
   const [, command = ''] = output.split(': npm start -- jobs');
   expect(command.trim().split(' ').sort()).toEqual([...options].map((option) => `--${option}`).sort());
 });

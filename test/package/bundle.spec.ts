@@ -72,7 +72,7 @@ if (IS_FULL_RUN) {
       const bindings = (await readdir('node_modules/@rolldown')).filter((name) => name.startsWith('binding-'));
       const HIDDEN = bindings.map((name) => `@rolldown/${name}`).join(' ');
       const env = { ...process.env, HIDDEN, LOCKED_REQUIRE_BUNDLE: requiresBundle ? '1' : '' };
-      return await runNode(['--import', HIDE_PACKAGES, 'scripts/build.mjs'], { cwd: folder, env });
+      return await runNode(['--import', HIDE_PACKAGES, 'scripts/build.ts'], { cwd: folder, env });
     }
 
     beforeAll(async () => {

@@ -1,4 +1,4 @@
-import { selectVersions } from '../../scripts/support/versions.mjs';
+import { selectVersions } from '../../scripts/support/versions.ts';
 import type { VERSIONS } from '../versions.mjs';
 
 export type VersionName = keyof typeof VERSIONS;

@@ -1,4 +1,4 @@
-// Generated from the folder `page` by `node scripts/dashboard-page.mjs`. Do not edit.
+// Generated from the folder `page` by `node scripts/dashboard-page.ts`. Do not edit.
 
 export const SCRIPT_HASH = 'sha256-na/JMbc+qGmirTE/GOgw+FEOWyKuo4PduwBjX2lvzQY=';
 export const STYLE_HASH = 'sha256-UzQeYoQw7zB39goxmRLANYORfo0MODgfeBxUh8GHeWA=';

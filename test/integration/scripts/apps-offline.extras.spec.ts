@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { withOfflineTerminal } from '../../../scripts/apps/offline.mjs';
-import type { Terminal } from '../../../scripts/apps/terminal.mjs';
+import { withOfflineTerminal } from '../../../scripts/apps/offline.ts';
+import type { Terminal } from '../../../scripts/apps/terminal.ts';
 
 const IGNORE = '() => {}';
 /** Programs that connect to `host` and `port`, and swallow the error. */

@@ -1,5 +1,5 @@
-import { checkOutput } from '../../../scripts/apps/output.mjs';
-import { withProcess } from '../../../scripts/apps/requests.mjs';
+import { checkOutput } from '../../../scripts/apps/output.ts';
+import { withProcess } from '../../../scripts/apps/requests.ts';
 
 function request(path: string): Promise<unknown> {
   return withProcess('test/integration/scripts/apps-output.child.mjs', '.', async (port: number) => {

@@ -1,10 +1,10 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
-import { DEPENDENT_SPECS } from '../../../scripts/support/newest-packages.mjs';
-import { findProject, listProjects, listSpecsOf, PROJECT_NAMES } from '../../../scripts/support/projects.mjs';
-import { readTestOptions } from '../../../scripts/support/test-options.mjs';
-import { listTested, selectVersions, VERSION_NAMES } from '../../../scripts/support/versions.mjs';
+import { DEPENDENT_SPECS } from '../../../scripts/support/newest-packages.ts';
+import { findProject, listProjects, listSpecsOf, PROJECT_NAMES } from '../../../scripts/support/projects.ts';
+import { readTestOptions } from '../../../scripts/support/test-options.ts';
+import { listTested, selectVersions, VERSION_NAMES } from '../../../scripts/support/versions.ts';
 import { runNode } from '../../support/processes/run-node.js';
 
 async function listSpecs(projects: readonly string[]): Promise<string[]> {

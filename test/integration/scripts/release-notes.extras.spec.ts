@@ -22,6 +22,6 @@ it.each([
     `# Log\n## ${heading}\n- [Jobs](docs/jobs.md), [steps](#upgrade-steps)\n## 1.0.0\nOld`,
   );
   const env = { GITHUB_SERVER_URL: 'https://example.com', GITHUB_REPOSITORY: 'a/b' };
-  const result = await runNode([resolve('scripts/release-notes.mjs'), tag], { cwd, env });
+  const result = await runNode([resolve('scripts/release-notes.ts'), tag], { cwd, env });
   expect(result).toMatchObject({ code, output: `${text}\n` });
 });

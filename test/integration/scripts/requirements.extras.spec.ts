@@ -3,9 +3,9 @@ import { createServer, type AddressInfo, type Server } from 'node:net';
 import { once } from 'node:events';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { listDeclaredNames } from '../../../scripts/requirements/declared.mjs';
-import { prepareProjects } from '../../../scripts/requirements/prepare-projects.mjs';
-import { listRequirements, listSpecsOf } from '../../../scripts/support/projects.mjs';
+import { listDeclaredNames } from '../../../scripts/requirements/declared.ts';
+import { prepareProjects } from '../../../scripts/requirements/prepare-projects.ts';
+import { listRequirements, listSpecsOf } from '../../../scripts/support/projects.ts';
 import { runNode } from '../../support/processes/run-node.js';
 import { findOrInstall } from '../../support/servers/programs.js';
 import { RedisServer } from '../../support/servers/redis-server.js';
@@ -87,7 +87,7 @@ describe('on a machine that lacks Redis and cannot install it', () => {
     ['the project is selected', ['--project', 'main'], {}],
     ['the command is test:slow', ['--slow'], {}],
   ])('the command stops with one message if %s', async (_, args, variables) => {
-    const { code, output } = await runNode(['scripts/test.mjs', ...args], { env: { ...env, ...variables } });
+    const { code, output } = await runNode(['scripts/test.ts', ...args], { env: { ...env, ...variables } });
     expect(output.match(/sudo apt-get install .*/g)).toEqual([expect.stringContaining('redis-server')]);
     expect(output).not.toMatch(/build|Tests:/i);
     expect(code).toBe(1);

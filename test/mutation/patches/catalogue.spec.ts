@@ -2,8 +2,8 @@ import { execFile } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { promisify } from 'node:util';
-import { splitPattern, readMutants } from '../../../scripts/support/mutants.mjs';
-import { findProject, listProjects } from '../../../scripts/support/projects.mjs';
+import { splitPattern, readMutants } from '../../../scripts/support/mutants.ts';
+import { findProject, listProjects } from '../../../scripts/support/projects.ts';
 
 const run = promisify(execFile);
 

@@ -2,8 +2,8 @@
 import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { innerEnvironment } from '../../../scripts/support/install.mjs';
-import { capture } from '../../../scripts/support/run.mjs';
+import { innerEnvironment } from '../../../scripts/support/install.ts';
+import { capture } from '../../../scripts/support/run.ts';
 
 const NESTJS_PACKAGES = ['@nestjs/common', '@nestjs/core', 'reflect-metadata', 'rxjs'];
 const PROGRAM = `

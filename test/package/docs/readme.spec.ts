@@ -7,7 +7,7 @@ import { type ClientProxy, ClientProxyFactory, Transport } from '@nestjs/microse
 import { ScheduleModule } from '@nestjs/schedule';
 import { LockService } from 'nestjs-locked';
 import { lastValueFrom } from 'rxjs';
-import { addLock } from '../../../scripts/apps/quick-start-page.mjs';
+import { addLock } from '../../../scripts/apps/quick-start-page.ts';
 import { allowWarnings } from '../../support/allow-warnings.js';
 import { Gate } from '../../support/gate.js';
 import { readCodeBlocks } from '../../support/manual.js';

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
-import { findDeadSiteLinks } from '../../../scripts/support/site-links.mjs';
+import { findDeadSiteLinks } from '../../../scripts/support/site-links.ts';
 import { IS_FULL_RUN } from '../../support/rounds.js';
 import { describeSiteInBrowser } from './site-in-browser.js';
 

@@ -17,7 +17,7 @@ const codes = [...new Set(ids.map((id) => `NESTJS_LOCKED_${id.replace(/-.*/, '')
 
 describe('docs/reference/warnings.md', () => {
   it('has the tables that the catalogue generates', () => {
-    const result = spawnSync(process.execPath, ['scripts/warnings.mjs', '--check'], { encoding: 'utf8' });
+    const result = spawnSync(process.execPath, ['scripts/warnings.ts', '--check'], { encoding: 'utf8' });
     expect(result).toMatchObject({ status: 0, stderr: '' });
     expect(capture(/^\| `([a-z-]+)`/gm)).toEqual(ids);
   });

@@ -1,8 +1,8 @@
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { parsePackOutput } from '../../../scripts/support/pack-output.mjs';
-import { npm } from '../../../scripts/support/run.mjs';
+import { parsePackOutput } from '../../../scripts/support/pack-output.ts';
+import { npm } from '../../../scripts/support/run.ts';
 import { prepareOnce } from '../servers/prepared-data.js';
 
 /** A file next to the tarball that lists the tarball's paths. */

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { findCompiler } from '../../../scripts/support/compiler.mjs';
+import { findCompiler } from '../../../scripts/support/compiler.ts';
 
 const NATIVE_PACKAGE = `@typescript/typescript-${process.platform}-${process.arch}`;
 

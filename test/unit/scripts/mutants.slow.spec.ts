@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { evaluateMutant, readMutants } from '../../../scripts/support/mutants.mjs';
+import { evaluateMutant, readMutants } from '../../../scripts/support/mutants.ts';
 import { formatSeedNote } from '../../support/jest/seed-note.mjs';
 
 const MUTANT = { spec: 'test/x.spec.ts', pattern: 'R01 (it counts) … two' };

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { listDowngrades } from '../../../scripts/support/nestjs-packages.mjs';
+import { listDowngrades } from '../../../scripts/support/nestjs-packages.ts';
 import { VERSIONS } from '../../versions.mjs';
 
 const { packages } = VERSIONS['nestjs-11'];

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { listUpgrades, UPGRADED_FOLDERS } from '../../../scripts/support/newest-packages.mjs';
+import { listUpgrades, UPGRADED_FOLDERS } from '../../../scripts/support/newest-packages.ts';
 
 const listArguments = (folder: string) =>
   listUpgrades(folder, JSON.parse(readFileSync(`${folder}/package.json`, 'utf8'))).map(({ argument }) => argument);

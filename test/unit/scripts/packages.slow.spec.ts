@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { matchesLockFile } from '../../../scripts/support/install.mjs';
+import { matchesLockFile } from '../../../scripts/support/install.ts';
 
 type Packages = Record<string, { version?: string; hasInstallScript?: true; optional?: true }>;
 

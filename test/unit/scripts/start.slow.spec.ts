@@ -1,11 +1,11 @@
 import { checkNodeVersion } from '../../../scripts/support/node-version.mjs';
-import { innerEnvironment } from '../../../scripts/support/install.mjs';
+import { innerEnvironment } from '../../../scripts/support/install.ts';
 import { runNode } from '../../support/processes/run-node.js';
 
 describe('npm start', () => {
   it('explains in one line that npm consumed an option because `--` was missing', async () => {
     const env = { ...process.env, npm_config_json: 'true', npm_config_buyers: '5' };
-    expect(await runNode(['scripts/start.mjs'], { env })).toEqual({
+    expect(await runNode(['scripts/start.ts'], { env })).toEqual({
       code: 2,
       output: expect.stringMatching(
         /^npm did not pass --buyers --json to the demo\..* npm start -- --buyers --json\n$/,

@@ -3,7 +3,7 @@ import {
   readTestOptions,
   selectProjects,
   splitIntoParts,
-} from '../../../scripts/support/test-options.mjs';
+} from '../../../scripts/support/test-options.ts';
 
 const read = (line: string) => readTestOptions(line.split(' ').filter(Boolean), {});
 

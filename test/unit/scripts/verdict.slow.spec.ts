@@ -1,4 +1,4 @@
-import { failure, evaluateRun, verdict } from '../../../scripts/support/verdict.mjs';
+import { failure, evaluateRun, verdict } from '../../../scripts/support/verdict.ts';
 
 const evaluate = (runs: Parameters<typeof evaluateRun>[0][], options = {}) =>
   verdict(runs.map((jestRun) => evaluateRun(jestRun, options)));

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
-import { listSpecs } from '../../../scripts/support/projects.mjs';
-import { verdict } from '../../../scripts/support/verdict.mjs';
-import { listTested, selectVersions, VERSION_NAMES, VERSIONS } from '../../../scripts/support/versions.mjs';
+import { listSpecs } from '../../../scripts/support/projects.ts';
+import { verdict } from '../../../scripts/support/verdict.ts';
+import { listTested, selectVersions, VERSION_NAMES, VERSIONS } from '../../../scripts/support/versions.ts';
 
 describe('the versions of a run', () => {
   it.each([

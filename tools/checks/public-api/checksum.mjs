@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ROOT } from '../../../scripts/support/script.mjs';
+import { ROOT } from '../../../scripts/support/script.ts';
 import { ENTRY_POINTS } from './entry-points.mjs';
 
 const TOOLS = ['typedoc', 'typedoc-plugin-missing-exports', 'typescript', 'oxfmt'];

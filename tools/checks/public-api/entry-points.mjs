@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ROOT } from '../../../scripts/support/script.mjs';
+import { ROOT } from '../../../scripts/support/script.ts';
 
 export const MANIFEST = join(ROOT, 'package.json');
 

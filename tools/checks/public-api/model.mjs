@@ -1,7 +1,7 @@
 // Reads the built declarations and their TSDoc with TypeDoc, and selects what the reference shows.
 import { readFileSync } from 'node:fs';
 import { Application, CommentTag, makeRecursiveVisitor, ReflectionKind, TypeScript as ts } from 'typedoc';
-import { ROOT, ScriptError } from '../../../scripts/support/script.mjs';
+import { ROOT, ScriptError } from '../../../scripts/support/script.ts';
 import { COMPILER_OPTIONS, ENTRY_POINTS } from './entry-points.mjs';
 
 /** The module in which the plugin puts the types that a public signature uses, but that are not exported. */

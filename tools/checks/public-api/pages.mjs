@@ -1,7 +1,7 @@
 // Lays out the API reference: an index, and one page for each entry point.
 import { format } from 'oxfmt';
 import { ReflectionKind } from 'typedoc';
-import { ScriptError } from '../../../scripts/support/script.mjs';
+import { ScriptError } from '../../../scripts/support/script.ts';
 import { Links } from './links.mjs';
 import { readEntryPoints } from './model.mjs';
 import { listHeadings, SymbolWriter } from './symbol-writer.mjs';

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CompilerState, Extractor, ExtractorConfig } from '@microsoft/api-extractor';
-import { ROOT, ScriptError } from '../../../scripts/support/script.mjs';
+import { ROOT, ScriptError } from '../../../scripts/support/script.ts';
 import { COMPILER_OPTIONS, ENTRY_POINTS, MANIFEST } from './entry-points.mjs';
 
 /**

@@ -24,7 +24,7 @@ export default defineConfig({
   ].flatMap((path) => [path, `${path}/**`]),
   outDir: join(root, '.tmp/site'),
   rewrites: { 'tools/docs/home.md': 'index.md' },
-  // scripts/docs.mjs checks the links of the built pages, with their anchors.
+  // scripts/docs.ts checks the links of the built pages, with their anchors.
   ignoreDeadLinks: true,
   markdown: {
     // A link to a heading must work both here and on GitHub.

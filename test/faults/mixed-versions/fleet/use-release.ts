@@ -1,4 +1,4 @@
-import { build } from '../../../../scripts/support/build.mjs';
+import { build } from '../../../../scripts/support/build.ts';
 import { Project } from '../../../support/package/project.js';
 import { RELEASE_TARBALL } from '../../../support/package/release.js';
 import { WORKER_SCRIPT } from './worker.js';

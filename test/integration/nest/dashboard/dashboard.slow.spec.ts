@@ -542,6 +542,6 @@ describe('a claim in the dashboard', () => {
 });
 
 it('page.generated.ts matches the sources of the page', async () => {
-  const check = promisify(execFile)(process.execPath, ['scripts/dashboard-page.mjs', '--check']);
+  const check = promisify(execFile)(process.execPath, ['scripts/dashboard-page.ts', '--check']);
   await expect(check).resolves.toMatchObject({ stderr: '' });
 });

@@ -1,0 +1,27 @@
+// `npm run check`: the static checks.
+import pMap from 'p-map';
+import { buildForTests } from './support/build.ts';
+import { installCheckTools, WITH_CHECK_TOOLS } from './support/check-tools.ts';
+import { Report } from './support/report.ts';
+import { capture } from './support/run.ts';
+import { main } from './support/script.ts';
+
+const CHECKS = {
+  'lint and types': ['oxlint'],
+  format: ['oxfmt', '--check', '.'],
+  imports: ['depcruise', 'lib', 'sample-app'],
+  'unused code': ['knip', '--no-progress'],
+  'public API': ['node', 'scripts/api.ts'],
+};
+
+await main(async () => {
+  await installCheckTools();
+  const report = new Report();
+  const runCheck = async ([name, [command, ...args]]) => {
+    const hasPassed = await report.attempt(name, async () => void (await capture(command, args, WITH_CHECK_TOOLS)));
+    if (hasPassed) report.add({ passed: 1, failed: 0, problems: [], retries: [] });
+  };
+  const isBuilt = await report.attempt('build', async () => ((await buildForTests()) ? '' : '(up to date)'));
+  if (isBuilt) await pMap(Object.entries(CHECKS), runCheck, { concurrency: 2 });
+  return report.finish();
+});
