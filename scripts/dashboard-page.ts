@@ -3,40 +3,32 @@
 // The page ships as a string, because an application's bundler or coverage tool rewrites code but leaves strings alone,
 // and because a bundled application has no files to read.
 import { createHash } from 'node:crypto';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { minifySync, transformSync } from '@swc/core';
+import { build } from 'rolldown';
 import { main, ROOT, ScriptError } from './support/script.ts';
 
 const SOURCES = join(ROOT, 'lib/nest/dashboard/page');
 const OUTPUT = join(ROOT, 'lib/nest/dashboard/page.generated.ts');
 
-const read = (name) => readFileSync(join(SOURCES, name), 'utf8');
-const collapseWhitespace = (text) => text.replaceAll(/\s+/g, ' ').trim();
-const hash = (text) => `sha256-${createHash('sha256').update(text).digest('base64')}`;
+const read = (name: string) => readFileSync(join(SOURCES, name), 'utf8');
+const collapseWhitespace = (text: string) => text.replaceAll(/\s+/g, ' ').trim();
+const hash = (text: string) => `sha256-${createHash('sha256').update(text).digest('base64')}`;
 
-/** Wraps each file as a CommonJS module. The files may import types from anywhere, but values only from each other. */
-function bundleScript() {
-  const names = readdirSync(SOURCES).filter((name) => name.endsWith('.ts'));
-  const modules = names.sort().map((name) => {
-    const jsc = { parser: { syntax: 'typescript' }, target: 'es2022' };
-    const { code } = transformSync(read(name), { swcrc: false, jsc, module: { type: 'commonjs' } });
-    return `'./${name.replace(/\.ts$/, '.js')}': (exports, require) => {${code}}`;
+async function bundleScript(): Promise<string> {
+  const { output } = await build({
+    input: join(SOURCES, 'page.entry.ts'),
+    platform: 'browser',
+    tsconfig: false,
+    transform: { target: 'es2022' },
+    output: { format: 'iife', strict: true, minify: true },
+    write: false,
   });
-  const bundle = `(() => {
-    const modules = {${modules.join(',')}};
-    const loaded = {};
-    const load = (name) => {
-      if (!loaded[name]) modules[name]((loaded[name] = {}), load);
-      return loaded[name];
-    };
-    load('./page.entry.js');
-  })();`;
-  return minifySync(bundle, { compress: true, mangle: true }).code;
+  return output[0].code.trim();
 }
 
-function generate() {
-  const script = bundleScript();
+async function generate(): Promise<string> {
+  const script = await bundleScript();
   const style = collapseWhitespace(read('page.css').replaceAll(/\/\*.*?\*\//gs, ''));
   const html = collapseWhitespace(read('page.html'))
     .replace('<style></style>', () => `<style>${style}</style>`)
@@ -52,8 +44,8 @@ function generate() {
   ].join('\n');
 }
 
-await main(() => {
-  const source = generate();
+await main(async () => {
+  const source = await generate();
   if (!process.argv.includes('--check')) writeFileSync(OUTPUT, source);
   else if (readFileSync(OUTPUT, 'utf8').replaceAll('\r\n', '\n') !== source)
     throw new ScriptError('page.generated.ts is out of date. Run: node scripts/dashboard-page.ts');
