@@ -42,8 +42,6 @@ jobs:
       # npm accepts provenance only if the package names the repository that built it.
       - run: npm pkg set repository.type=git "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
       - run: npm pack
-        env:
-          LOCKED_REQUIRE_BUNDLE: '1'
       - uses: actions/upload-artifact@v7
         with:
           name: release

@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
-import { cpSync, existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import lockfile from 'proper-lockfile';
-import { loadRolldown, writeBundle } from './bundle.ts';
+import { writeBundle } from './bundle.ts';
 import { writeCommonJs } from './commonjs.ts';
-import { compile, findCompiler } from './compiler.ts';
-import { ROOT, ScriptError } from './script.ts';
+import { compile } from './compiler.ts';
+import { ROOT } from './script.ts';
 
 const DIST = join(ROOT, 'dist');
 /** The `outDir` of lib/tsconfig.lib.json. It is not part of the package. */
@@ -16,35 +16,25 @@ const PACKAGE_SOURCES = [
   ...['lib', 'sample-app', 'scripts/support/bundle.ts', 'scripts/support/commonjs.ts'],
   ...['tsconfig.json', 'package.json', 'package-lock.json'],
 ];
-const NO_BUNDLER = 'The native binary of Rolldown is not installed';
 
 /**
  * Builds the library and the sample application. Returns whether anything had to be compiled.
  *
- * @param {(message: string) => void} print shows the progress
- * @throws ScriptError if the library cannot be bundled, and `LOCKED_REQUIRE_BUNDLE` is set
+ * @param print shows the progress
  */
-export async function build(print = console.error) {
-  const rolldown = await loadRolldown();
-  if (!rolldown && process.env.LOCKED_REQUIRE_BUNDLE) {
-    throw new ScriptError(`${NO_BUNDLER}, but LOCKED_REQUIRE_BUNDLE is set. Run: npm ci --include=optional`);
-  }
-  return await buildIfChanged(rolldown ? 'bundled' : 'unbundled', PACKAGE_SOURCES, async () => {
-    const { version } = findCompiler();
-    if (version < 7) print('The native program of TypeScript 7 is not installed, so the build takes longer.');
-    if (!rolldown) print(`${NO_BUNDLER}, so nestjs-locked is not bundled. It works the same, but loads more slowly.`);
-    print(`Building nestjs-locked with TypeScript ${version} …`);
+export async function build(print: (message: string) => void = console.error): Promise<boolean> {
+  return await buildIfChanged('package', PACKAGE_SOURCES, async () => {
+    print('Building nestjs-locked …');
     rmSync(DIST, { recursive: true, force: true });
     await compile(['-p', 'lib/tsconfig.lib.json']);
-    if (rolldown) await writeBundle(rolldown, COMPILED, LIBRARY);
-    else cpSync(COMPILED, LIBRARY, { recursive: true });
+    await writeBundle(COMPILED, LIBRARY);
     // Both read dist/lib: the sample imports the package by its name.
     await Promise.all([compile(['-p', 'sample-app/tsconfig.app.json']), writeCommonJs()]);
   });
 }
 
 /** Also builds the fault harness, whose processes run outside Jest. The linter checks its types. */
-export async function buildForTests() {
+export async function buildForTests(): Promise<boolean> {
   await build();
   return await buildIfChanged('harness', ['test/faults/harness', 'test/support'], async () => {
     rmSync(HARNESS, { recursive: true, force: true });
@@ -55,7 +45,7 @@ export async function buildForTests() {
 }
 
 /** Calls `compile` if the sources have changed since its last success. Only one process builds at a time. */
-async function buildIfChanged(name, sources, compile) {
+async function buildIfChanged(name: string, sources: string[], compile: () => Promise<void>): Promise<boolean> {
   const retries = { retries: 1200, factor: 1, minTimeout: 250 };
   const release = await lockfile.lock(DIST, { realpath: false, stale: 60_000, retries });
   try {
@@ -70,9 +60,9 @@ async function buildIfChanged(name, sources, compile) {
   }
 }
 
-function hashFiles(paths) {
+function hashFiles(paths: string[]): string {
   const hash = createHash('sha256');
-  const add = (path) => {
+  const add = (path: string): void => {
     const absolute = join(ROOT, path);
     if (!statSync(absolute).isDirectory()) hash.update(`${path}\0`).update(readFileSync(absolute));
     else for (const name of readdirSync(absolute).sort()) add(join(path, name));

@@ -1,28 +1,29 @@
 // Joins the compiler's output into a few files, because Node needs more time to find and load a file than to run it.
 import { cpSync, readFileSync } from 'node:fs';
 import { dirname, isAbsolute, join, posix, relative } from 'node:path';
+import { build, type Plugin } from 'rolldown';
+import { readJson } from './manifest.ts';
 import { ROOT } from './script.ts';
 
-const RELATIVE_IMPORT = /(?:from |import[ (])['"](\.[^'"]+)\.js['"]/g;
-
-/** Removes an unused helper of Rolldown. It reads `import.meta.url`, which throws in an application's CommonJS bundle. */
-const REMOVE_REQUIRE = { name: 'remove-require', renderChunk: (code) => code.replace(/^var __require = .*\n/m, '') };
-
-/** Returns `undefined` without Rolldown's native binary: an optional package that `--omit=optional` and rare platforms lack. */
-export async function loadRolldown() {
-  try {
-    return await import('rolldown');
-  } catch (error) {
-    if (error.message.startsWith('Cannot find native binding')) return undefined;
-    throw error;
-  }
+/** The fields of package.json that name the entry points. */
+interface EntryPoints {
+  readonly bin: Record<string, string>;
+  readonly exports: Record<string, string | { default: { default: string } }>;
 }
 
+const RELATIVE_IMPORT = /(?<=(?:from |import[ (])['"])\.[^'"]+(?=\.js['"])/g;
+
+/** Removes an unused helper of Rolldown. It reads `import.meta.url`, which throws in an application's CommonJS bundle. */
+const REMOVE_REQUIRE: Plugin = {
+  name: 'remove-require',
+  renderChunk: (code) => code.replace(/^var __require = .*\n/m, ''),
+};
+
 /** Writes the entry points to their paths in `target`, the code that they share to `chunks/`, and their declarations. */
-export async function writeBundle(rolldown, source, target) {
+export async function writeBundle(source: string, target: string): Promise<void> {
   const { subpaths, commands } = listEntryPoints();
   const input = Object.fromEntries([...subpaths, ...commands].map((name) => [name, join(source, `${name}.js`)]));
-  await rolldown.build({
+  await build({
     cwd: source,
     input,
     external: (specifier) => !specifier.startsWith('.') && !isAbsolute(specifier),
@@ -49,9 +50,9 @@ export async function writeBundle(rolldown, source, target) {
 }
 
 /** Returns the paths without `dist/lib/` and the extension, such as `core/index`. */
-function listEntryPoints() {
-  const { bin, exports } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
-  const toName = (file) => file.replace(/^(\.\/)?dist\/lib\/|\.js$/g, '');
+function listEntryPoints(): { subpaths: string[]; commands: string[] } {
+  const { bin, exports } = readJson(join(ROOT, 'package.json')) as EntryPoints;
+  const toName = (file: string) => file.replace(/^(\.\/)?dist\/lib\/|\.js$/g, '');
   const modules = Object.values(exports).filter((conditions) => typeof conditions !== 'string');
   return {
     subpaths: modules.map((conditions) => toName(conditions.default.default)),
@@ -59,16 +60,16 @@ function listEntryPoints() {
   };
 }
 
-const isInCore = (path) => /^core[\\/](?!index\.js)/.test(path);
+const isInCore = (path: string) => /^core[\\/](?!index\.js)/.test(path);
 
 /**
  * A plugin that leaves the imports of entry points in the output. Otherwise, a test's mock of `nestjs-locked/core` would
  * not reach the exports that `nestjs-locked` takes from it. An entry point cannot also be external, so such an import
  * has a placeholder until its chunk is written.
  *
- * @param {Record<string, string>} entryPoints the file of each name
+ * @param entryPoints the file of each name
  */
-function keepImportsOf(entryPoints) {
+function keepImportsOf(entryPoints: Record<string, string>): Plugin {
   return {
     name: 'keep-imports',
     resolveId(specifier, importer) {
@@ -78,7 +79,7 @@ function keepImportsOf(entryPoints) {
       return name && { id: `entry-point:${name}`, external: true };
     },
     renderChunk(code, { fileName }) {
-      return code.replaceAll(/"entry-point:([^"]+)"/g, (_, name) => {
+      return code.replaceAll(/"entry-point:([^"]+)"/g, (_, name: string) => {
         const path = posix.relative(posix.dirname(fileName), `${name}.js`);
         return JSON.stringify(path.startsWith('../') ? path : `./${path}`);
       });
@@ -87,11 +88,11 @@ function keepImportsOf(entryPoints) {
 }
 
 /** Copies the declaration files that the entry points refer to, directly or not. */
-function copyDeclarations(subpaths, source, target) {
+function copyDeclarations(subpaths: string[], source: string, target: string): void {
   const files = new Set(subpaths.map((name) => join(source, `${name}.d.ts`)));
   for (const file of files) {
     cpSync(file, join(target, relative(source, file)));
-    for (const [, path] of readFileSync(file, 'utf8').matchAll(RELATIVE_IMPORT)) {
+    for (const [path] of readFileSync(file, 'utf8').matchAll(RELATIVE_IMPORT)) {
       files.add(join(dirname(file), `${path}.d.ts`));
     }
   }
