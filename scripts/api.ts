@@ -14,18 +14,19 @@ const REFERENCE = join(ROOT, 'docs/api');
 /** Written by the last update. While it matches, the check skips TypeDoc, which takes several seconds. */
 const CHECKSUM = join(REPORTS, 'reference.sha256');
 
-async function writeReference(folder) {
+async function writeReference(folder: string): Promise<void> {
   const { generatePages } = await import('../tools/checks/public-api/pages.mjs');
-  for (const [name, text] of await generatePages()) writeFileSync(join(folder, name), text);
+  const pages = (await generatePages()) as Iterable<[name: string, text: string]>;
+  for (const [name, text] of pages) writeFileSync(join(folder, name), text);
 }
 
-async function assertSameFiles(committed, actual, problem) {
-  await capture('diff', ['-ru', `--exclude=${basename(CHECKSUM)}`, committed, actual]).catch(({ message }) => {
-    throw new ScriptError(`${message}\n\n${problem} npm run api:update`);
+async function assertSameFiles(committed: string, actual: string, problem: string): Promise<void> {
+  await capture('diff', ['-ru', `--exclude=${basename(CHECKSUM)}`, committed, actual]).catch((error: unknown) => {
+    throw new ScriptError(`${(error as Error).message}\n\n${problem} npm run api:update`);
   });
 }
 
-function replaceFolder(committed, actual) {
+function replaceFolder(committed: string, actual: string): void {
   rmSync(committed, { recursive: true, force: true });
   cpSync(actual, committed, { recursive: true });
 }
@@ -44,7 +45,8 @@ await main(async () => {
       await writeReference(reference);
       replaceFolder(REPORTS, reports);
       replaceFolder(REFERENCE, reference);
-      return writeFileSync(CHECKSUM, computeChecksum(declarations, REFERENCE));
+      writeFileSync(CHECKSUM, computeChecksum(declarations, REFERENCE));
+      return;
     }
     await assertSameFiles(REPORTS, reports, 'The public API has changed. If that is intended, run:');
     const isGenerated = existsSync(CHECKSUM) && existsSync(REFERENCE);

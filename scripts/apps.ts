@@ -4,11 +4,12 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { inspect } from 'node:util';
 import pMap from 'p-map';
 import { Application, createRepository } from './apps/application.ts';
-import { APPLICATIONS } from './apps/applications.ts';
+import { APPLICATIONS, type Recipe } from './apps/applications.ts';
 import { NxApplication } from './apps/nx-application.ts';
-import { listQuickStartSteps } from './apps/quick-start.ts';
+import { listQuickStartSteps, type Steps } from './apps/quick-start.ts';
 import { ShopApplication } from './apps/shop-application.ts';
 import { buildForTests } from './support/build.ts';
 import { parsePackOutput } from './support/pack-output.ts';
@@ -17,35 +18,44 @@ import { main, ROOT, ScriptError } from './support/script.ts';
 import { stage } from './support/stage.ts';
 import { copyWorkingTree } from './support/working-tree.ts';
 
+/** Where to install this package from. */
+interface Sources {
+  /** The tarball that would be published. */
+  readonly tarball: string;
+  /** The URL of a git repository. */
+  readonly git: string;
+}
+
+type RedisServerModule = typeof import('../test/support/servers/redis-server.js');
+
 /** The number of applications to check concurrently. Most of their time goes to the registry and the disk. */
 const CONCURRENCY = 2;
 
-function selectApplications(names) {
+function selectApplications(names: string[]): [string, Recipe][] {
   const unknown = names.filter((name) => !Object.hasOwn(APPLICATIONS, name));
   const known = Object.keys(APPLICATIONS);
   if (unknown.length > 0)
     throw new ScriptError(`Unknown applications: ${unknown.join(', ')}. Choose from: ${known.join(', ')}`, 2);
-  return names.length > 0 ? names : known;
+  return Object.entries(APPLICATIONS).filter(([name]) => names.length === 0 || names.includes(name));
 }
 
-/** Creates the two sources to install this package from: the tarball that would be published, and a git repository. */
-async function createSources(folder) {
+async function createSources(folder: string): Promise<Sources> {
   const pack = ['pack', '--json', '--ignore-scripts', `--pack-destination=${folder}`];
   const output = await npm(pack);
   const repository = join(folder, 'nestjs-locked');
   mkdirSync(repository);
   await copyWorkingTree(repository);
   await createRepository(repository);
-  return { tarball: join(folder, parsePackOutput(output).filename), git: `git+${pathToFileURL(repository)}` };
+  return { tarball: join(folder, parsePackOutput(output).filename), git: `git+${pathToFileURL(repository).href}` };
 }
 
-function createApplication(folder, recipe) {
+function createApplication(folder: string, recipe: Recipe): Application {
   if (recipe.shop) return new ShopApplication(folder, recipe);
   if (recipe.nx) return new NxApplication(folder, recipe);
   return new Application(folder, recipe);
 }
 
-function listSteps(folder, recipe, sources, redisUrl) {
+function listSteps(folder: string, recipe: Recipe, sources: Sources, redisUrl: string): Steps {
   const application = createApplication(folder, recipe);
   return {
     created: () => application.create(),
@@ -58,7 +68,7 @@ function listSteps(folder, recipe, sources, redisUrl) {
 }
 
 /** Runs named steps in order, and returns their names. */
-async function runSteps(name, steps) {
+async function runSteps(name: string, steps: Steps): Promise<string> {
   for (const [step, work] of Object.entries(steps)) {
     await work();
     console.log(`  ${name}: ${step}`);
@@ -67,9 +77,9 @@ async function runSteps(name, steps) {
 }
 
 /** Checks one application, with a Redis server of its own. */
-async function checkApplication(name, folder, sources) {
-  const { startRedis } = await import(pathToFileURL(join(ROOT, 'dist/harness/test/support/servers/redis-server.js')));
-  const recipe = APPLICATIONS[name];
+async function checkApplication(name: string, recipe: Recipe, folder: string, sources: Sources): Promise<string> {
+  const built = pathToFileURL(join(ROOT, 'dist/harness/test/support/servers/redis-server.js'));
+  const { startRedis } = (await import(built.href)) as RedisServerModule;
   // The default of Redis, and of its Docker image.
   const redis = await startRedis({ config: { appendonly: 'no' } });
   try {
@@ -83,21 +93,21 @@ async function checkApplication(name, folder, sources) {
 }
 
 await main(async () => {
-  const names = selectApplications(process.argv.slice(2));
+  const applications = selectApplications(process.argv.slice(2));
   await buildForTests();
   const folder = mkdtempSync(join(tmpdir(), 'nestjs-locked-apps-'));
-  const failures = [];
+  const failures: string[] = [];
   try {
     const sources = await createSources(folder);
-    const check = (name) =>
-      stage(name, () => checkApplication(name, join(folder, name, 'app'), sources)).catch((error) =>
-        failures.push(`${name}: ${error instanceof ScriptError ? error.message : error.stack}`),
+    const check = ([name, recipe]: [string, Recipe]) =>
+      stage(name, () => checkApplication(name, recipe, join(folder, name, 'app'), sources)).catch((error: unknown) =>
+        failures.push(`${name}: ${error instanceof ScriptError ? error.message : inspect(error)}`),
       );
-    await pMap(names, check, { concurrency: CONCURRENCY });
+    await pMap(applications, check, { concurrency: CONCURRENCY });
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
   for (const failure of failures) console.log(`\n${failure}`);
-  console.log(`${names.length - failures.length} passed, ${failures.length} failed`);
+  console.log(`${applications.length - failures.length} passed, ${failures.length} failed`);
   return failures.length === 0 ? 0 : 1;
 });

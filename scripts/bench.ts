@@ -13,10 +13,10 @@ import { main, ROOT } from './support/script.ts';
 const OUTPUT = join(ROOT, '.tmp/bench');
 
 /** Installs what only some benchmarks need, and returns the environment in which they find it. */
-async function prepareBenchmarks(args) {
+async function prepareBenchmarks(args: string[]): Promise<NodeJS.ProcessEnv> {
   if (args.some((arg) => ['--render', '--help', '-h'].includes(arg))) return {};
 
-  const names = args.filter((arg, i) => /^[a-z][\w-]*$/.test(arg) && !['--only', '--save'].includes(args[i - 1]));
+  const names = args.filter((arg, i) => /^[a-z][\w-]*$/.test(arg) && !['--only', '--save'].includes(args[i - 1] ?? ''));
   const needsSqlite = names.length === 0 || names.includes('sqlite-uncontended');
   return needsSqlite ? await withInstallLock('better-sqlite3', installBetterSqlite3) : {};
 }

@@ -1,5 +1,4 @@
 // `npm run build`, and npm's `prepare` hook: after `npm ci`, before `npm pack`, and on installation from a git URL.
-import './support/node-version.mjs';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { printFromHook } from './support/hook-output.ts';

@@ -6,7 +6,9 @@ import { Report } from './support/report.ts';
 import { capture } from './support/run.ts';
 import { main } from './support/script.ts';
 
-const CHECKS = {
+type Command = [program: string, ...args: string[]];
+
+const CHECKS: Record<string, Command> = {
   'lint and types': ['oxlint'],
   format: ['oxfmt', '--check', '.'],
   imports: ['depcruise', 'lib', 'sample-app'],
@@ -17,8 +19,10 @@ const CHECKS = {
 await main(async () => {
   await installCheckTools();
   const report = new Report();
-  const runCheck = async ([name, [command, ...args]]) => {
-    const hasPassed = await report.attempt(name, async () => void (await capture(command, args, WITH_CHECK_TOOLS)));
+  const runCheck = async ([name, [command, ...args]]: [string, Command]) => {
+    const hasPassed = await report.attempt(name, async () => {
+      await capture(command, args, WITH_CHECK_TOOLS);
+    });
     if (hasPassed) report.add({ passed: 1, failed: 0, problems: [], retries: [] });
   };
   const isBuilt = await report.attempt('build', async () => ((await buildForTests()) ? '' : '(up to date)'));

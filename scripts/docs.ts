@@ -7,7 +7,7 @@ import { main, ROOT, ScriptError } from './support/script.ts';
 import { findDeadSiteLinks } from './support/site-links.ts';
 
 await main(() => {
-  const [command, ...options] = process.argv.slice(2);
+  const [command = 'dev', ...options] = process.argv.slice(2);
   install('tools/docs');
   const args = ['node_modules/vitepress/bin/vitepress.js', command, ...options];
   const { status } = spawnSync(process.execPath, args, { cwd: join(ROOT, 'tools/docs'), stdio: 'inherit' });

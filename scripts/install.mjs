@@ -1,7 +1,10 @@
-// The first step of every npm script that has to work on a fresh clone.
+// @ts-check
+// The first step of every npm script that has to work on a fresh clone. It is JavaScript, so that an older Node gets as
+// far as the version check.
 import './support/node-version.mjs';
-import { install } from './support/install.ts';
-import { main } from './support/script.ts';
-import { stage } from './support/stage.ts';
+
+const { install } = await import('./support/install.ts');
+const { main } = await import('./support/script.ts');
+const { stage } = await import('./support/stage.ts');
 
 await main(() => stage('install', install));

@@ -2,15 +2,27 @@
 // `npm run mutants -- R01 R07` runs only those. `--types` type-checks the patches first, which takes a minute for all.
 import { parseArgs } from 'node:util';
 import Table from 'cli-table3';
-import { toRegExpSource, evaluateMutant, readMutants, findMatchingTests } from './support/mutants.ts';
+import type { JestResults } from './support/jest-run.ts';
+import {
+  type Evaluation,
+  evaluateMutant,
+  findMatchingTests,
+  type Mutant,
+  readMutants,
+  toRegExpSource,
+} from './support/mutants.ts';
 import { ScratchCopy } from './support/scratch-copy.ts';
 import { main, ScriptError } from './support/script.ts';
 import { stage } from './support/stage.ts';
 
+interface Verdict extends Evaluation {
+  readonly mutant: Mutant;
+}
+
 /** The number of mutants to run in parallel. Each spends most of its time loading Jest, which uses one core. */
 const CONCURRENCY = 2;
 
-function selectMutants(ids) {
+function selectMutants(ids: string[]): Mutant[] {
   const all = readMutants();
   const unknown = ids.filter((id) => !all.some((mutant) => mutant.id === id));
   if (unknown.length > 0)
@@ -18,7 +30,7 @@ function selectMutants(ids) {
   return ids.length === 0 ? all : all.filter(({ id }) => ids.includes(id));
 }
 
-const hasPassed = (results, mutant) => {
+const hasPassed = (results: JestResults, mutant: Mutant) => {
   const tests = findMatchingTests(results, mutant);
   return tests.length > 0 && tests.every(({ status }) => status === 'passed');
 };
@@ -27,7 +39,7 @@ const hasPassed = (results, mutant) => {
  * Checks that each mutant's test passes on the unpatched code; otherwise its failure would prove nothing. A test that
  * fails in the parallel run is retried alone.
  */
-async function checkBaseline(mutants, copy) {
+async function checkBaseline(mutants: Mutant[], copy: ScratchCopy): Promise<string> {
   const specs = [...new Set(mutants.map(({ spec }) => spec))];
   const names = mutants.map(({ pattern }) => toRegExpSource(pattern)).join('|');
   const results = await copy.runJest([...specs, '-t', names, '--runTestsByPath', `--maxWorkers=${CONCURRENCY}`]);
@@ -41,7 +53,7 @@ async function checkBaseline(mutants, copy) {
   return `${mutants.length} tests${failed.length > 0 ? `, of which ${failed.length} passed only when retried alone` : ''}`;
 }
 
-const getSoloArgs = ({ spec, pattern }) => [
+const getSoloArgs = ({ spec, pattern }: Mutant) => [
   spec,
   '-t',
   toRegExpSource(pattern),
@@ -51,8 +63,8 @@ const getSoloArgs = ({ spec, pattern }) => [
 ];
 
 /** Runs one mutant as a stage and returns its verdict. A surviving mutant does not stop the others. */
-async function runMutant(mutant, copy) {
-  let verdict = { isKilled: false, reason: 'interrupted' };
+async function runMutant(mutant: Mutant, copy: ScratchCopy): Promise<Verdict> {
+  let verdict: Evaluation = { isKilled: false, reason: 'interrupted' };
   const body = async () => {
     verdict = await copy.withPatch(mutant.patch, async () =>
       evaluateMutant(await copy.runJest(getSoloArgs(mutant)), mutant),
@@ -60,7 +72,7 @@ async function runMutant(mutant, copy) {
     if (!verdict.isKilled) throw new ScriptError(verdict.reason);
     return verdict.reason;
   };
-  await stage(mutant.name, body).catch((error) => {
+  await stage(mutant.name, body).catch((error: unknown) => {
     if (!(error instanceof ScriptError)) throw error;
     verdict = { isKilled: false, reason: error.message };
   });
@@ -70,12 +82,12 @@ async function runMutant(mutant, copy) {
 /**
  * Runs the mutants in parallel, one per copy. Returns the verdicts of those that finished before `stop` was aborted.
  */
-async function runMutants(mutants, copies, stop) {
+async function runMutants(mutants: Mutant[], copies: ScratchCopy[], stop: AbortSignal): Promise<Verdict[]> {
   const queue = [...mutants];
-  const verdicts = [];
-  const runQueue = async (copy) => {
-    while (queue.length > 0) {
-      const verdict = await runMutant(queue.shift(), copy);
+  const verdicts: Verdict[] = [];
+  const runQueue = async (copy: ScratchCopy) => {
+    for (let mutant = queue.shift(); mutant; mutant = queue.shift()) {
+      const verdict = await runMutant(mutant, copy);
       if (stop.aborted) return;
       verdicts.push(verdict);
     }
@@ -84,7 +96,7 @@ async function runMutants(mutants, copies, stop) {
   return mutants.flatMap((mutant) => verdicts.filter((verdict) => verdict.mutant === mutant));
 }
 
-function report(verdicts) {
+function report(verdicts: Verdict[]): number {
   const table = new Table({ head: ['mutant', 'killed by', ''], style: { head: [], border: [] } });
   for (const { mutant, isKilled, reason } of verdicts) {
     table.push([
@@ -94,14 +106,14 @@ function report(verdicts) {
     ]);
   }
   const survived = verdicts.filter(({ isKilled }) => !isKilled).length;
-  console.log(`${table}\n${verdicts.length - survived} killed, ${survived} survived`);
+  console.log(`${table.toString()}\n${verdicts.length - survived} killed, ${survived} survived`);
   return survived === 0 ? 0 : 1;
 }
 
 await main(async () => {
   const { positionals, values } = parseArgs({ allowPositionals: true, options: { types: { type: 'boolean' } } });
   const mutants = selectMutants(positionals);
-  const copies = [];
+  const copies: ScratchCopy[] = [];
   const interrupted = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => interrupted.abort());
   try {
@@ -109,8 +121,10 @@ await main(async () => {
       while (copies.length < Math.min(CONCURRENCY, mutants.length)) copies.push(await ScratchCopy.create());
     };
     await stage('copy', copy);
-    if (values.types) await stage('types', () => copies[0].checkTypes(mutants.map(({ patch }) => patch)));
-    await stage('tests without mutants', () => checkBaseline(mutants, copies[0]));
+    const [first] = copies;
+    if (!first) throw new ScriptError('There are no mutants.');
+    if (values.types) await stage('types', () => first.checkTypes(mutants.map(({ patch }) => patch)));
+    await stage('tests without mutants', () => checkBaseline(mutants, first));
     const exitCode = report(await runMutants(mutants, copies, interrupted.signal));
     return interrupted.signal.aborted ? 130 : exitCode;
   } finally {

@@ -1,6 +1,7 @@
 // Prints the changelog section of a tag, with links to the upgrade steps and the faults.
 // Fails unless the tag, package.json and the changelog name the same version.
 import { readFileSync } from 'node:fs';
+import { readManifest } from './support/manifest.ts';
 import { main, ScriptError } from './support/script.ts';
 
 const BEFORE_UPGRADING =
@@ -8,10 +9,10 @@ const BEFORE_UPGRADING =
 
 await main(() => {
   const [tag] = process.argv.slice(2);
-  const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
+  const { version } = readManifest('.');
   if (tag !== `v${version}`) throw new ScriptError(`The tag is ${tag}, but package.json has version ${version}.`);
   const [, section = ''] = readFileSync('CHANGELOG.md', 'utf8').split(/^## /m);
-  const [heading, ...lines] = section.split('\n');
+  const [heading = '', ...lines] = section.split('\n');
   if (heading.split(' ')[0] !== version) {
     throw new ScriptError(`The first section of CHANGELOG.md is "${heading}", but it must be "${version}".`);
   }

@@ -1,5 +1,4 @@
 // `npm run start:shop`: installs, builds and starts the sample application.
-import './support/node-version.mjs';
 import { runBuilt } from './support/run-built.ts';
 import { main, ScriptError } from './support/script.ts';
 

@@ -1,5 +1,4 @@
 // `npm start`: installs, builds and runs a demo of the sample application.
-import './support/node-version.mjs';
 import { runBuilt } from './support/run-built.ts';
 import { main, ScriptError } from './support/script.ts';
 
@@ -10,7 +9,7 @@ const FLAGS = [
 ];
 
 /** In `npm start --json`, npm consumes `--json` itself, and only exposes it as an environment variable. */
-function rejectSwallowedFlags() {
+function rejectSwallowedFlags(): void {
   const swallowed = FLAGS.filter((flag) => process.env[`npm_config_${flag}`] !== undefined).map((flag) => `--${flag}`);
   if (swallowed.length === 0) return;
   const demo = process.argv.slice(2, 3).filter((arg) => /^[a-z]+$/.test(arg));

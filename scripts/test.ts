@@ -5,24 +5,37 @@ import { prepareProjects } from './requirements/prepare-projects.ts';
 import { buildForTests } from './support/build.ts';
 import { installBetterSqlite3 } from './support/install.ts';
 import { withInstallLock } from './support/install-lock.ts';
-import { runJest } from './support/jest-run.ts';
+import { type JestRun, runJest } from './support/jest-run.ts';
 import { testInCopy, testSeparately } from './support/other-versions.ts';
+import type { ProjectName } from './support/projects.ts';
 import { Report } from './support/report.ts';
 import { run } from './support/run.ts';
 import { main, ScriptError } from './support/script.ts';
 import { stage } from './support/stage.ts';
-import { planJestRuns, readTestOptions, selectProjects, splitIntoParts } from './support/test-options.ts';
+import {
+  planJestRuns,
+  readTestOptions,
+  selectProjects,
+  splitIntoParts,
+  type TestOptions,
+} from './support/test-options.ts';
 import { evaluateRun } from './support/verdict.ts';
 import { findUninstalled, listTested, selectVersions, VERSION_NAMES } from './support/versions.ts';
 
-/** Returns what to run here, and notes on the specs that are left out. Only a plain `npm test` may leave any out. */
-async function prepare(options, env) {
+interface Part extends TestOptions {
+  readonly projects: ProjectName[];
+  /** The lines of the summary about the specs that are left out. */
+  readonly notes: string[];
+}
+
+/** Returns what to run here. Only a plain `npm test` may leave any out. */
+async function prepare(options: TestOptions, env: NodeJS.ProcessEnv): Promise<Part> {
   const projects = selectProjects(options);
   // Jest's global setup knows which of the projects the user's selection leaves.
   if (options.selectsSpecs) return { ...options, projects, notes: [] };
   const isPlain = options.command === 'test' && options.project === undefined && options.selection === '';
   const mayOmit = isPlain && !process.env.LOCKED_REQUIRE_SERVERS;
-  let prepared;
+  let prepared = { omitArgs: [] as string[], notes: [] as string[] };
   await stage('requirements', async () => {
     prepared = await prepareProjects(projects, { ...process.env, ...env }, { mayOmit });
   });
@@ -30,33 +43,33 @@ async function prepare(options, env) {
   return { ...options, projects, jestArgs: [...options.jestArgs, ...prepared.omitArgs], notes: prepared.notes };
 }
 
-async function runScript(script) {
+async function runScript(script: string): Promise<void> {
   if ((await run(process.execPath, [script])) !== 0) throw new ScriptError(`${script} failed, see above.`);
 }
 
 /** A failed run does not stop the next one, unless Jest was interrupted. Returns false in that case. */
-async function runSpecs(projects, options, env, report) {
-  for (const { name, args, projects: selected } of planJestRuns(projects, options)) {
-    let jest;
+async function runSpecs(options: Part, env: NodeJS.ProcessEnv, report: Report): Promise<boolean> {
+  for (const { name, args, projects: selected } of planJestRuns(options.projects, options)) {
+    let jest: JestRun | undefined;
     await stage(name, async () => {
       jest = await runJest(args, { ...env, LOCKED_PROJECTS: selected.join(',') });
       const outcome = evaluateRun(jest, options);
       const specs = jest.results?.testResults.map((spec) => spec.name) ?? [];
       report.add({ ...outcome, versions: listTested(selectVersions(options.selection), specs) });
       if (outcome.problems.length > 0) throw new ScriptError('Specs failed.');
-    }).catch((error) => {
+    }).catch((error: unknown) => {
       if (!jest) throw error;
     });
-    if (!jest.results) return false;
+    if (!jest?.results) return false;
   }
   return true;
 }
 
 /** Returns false if Jest was interrupted. */
-async function runParts(parts, env, report) {
+async function runParts(parts: Part[], env: NodeJS.ProcessEnv, report: Report): Promise<boolean> {
   for (const [index, part] of parts.entries()) {
     if (parts.length > 1) console.log(`Part ${index + 1} of ${parts.length}:`, ...part.projects, ...part.jestArgs);
-    if (!(await runSpecs(part.projects, part, env, report))) return false;
+    if (!(await runSpecs(part, env, report))) return false;
   }
   return true;
 }
@@ -71,7 +84,7 @@ await main(async () => {
   const report = new Report();
   const isFullRun = options.command === 'test:all';
   const env = { LOCKED_ALL_ROUNDS: isFullRun ? '1' : '', LOCKED_WITH: options.selection };
-  const parts = [];
+  const parts: Part[] = [];
   for (const part of splitIntoParts(options)) parts.push(await prepare(part, env));
   if (selected.includes('better-sqlite3')) {
     const install = async () => void Object.assign(env, await withInstallLock('better-sqlite3', installBetterSqlite3));

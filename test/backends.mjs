@@ -2,7 +2,7 @@
 
 /**
  * @typedef {object} Selection The specs of one Jest run.
- * @property {string} [project] without it, the specs can be in any project
+ * @property {keyof typeof import('./projects.mjs').PROJECTS} [project] without it, the specs can be in any project
  * @property {string[]} args the arguments with which Jest selects them
  */
 
@@ -30,7 +30,9 @@ function selectFaultSpecs(folder, name) {
 }
 
 const MARIADB = selectFaultSpecs('/sql/', 'mariadb');
+/** @type {Selection} */
 const MONGODB = { project: 'mongodb', args: [] };
+/** @type {Selection} */
 const CASSANDRA = { project: 'cassandra', args: [] };
 
 /** @type {Record<string, Selection[]>} */

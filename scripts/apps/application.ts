@@ -1,32 +1,36 @@
 import { appendFileSync, cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { type Manifest, readManifest } from '../support/manifest.ts';
 import { capture, npm } from '../support/run.ts';
 import { ROOT, ScriptError } from '../support/script.ts';
+import type { Recipe } from './applications.ts';
 import { bundle } from './bundle.ts';
 import { fetchResponses } from './requests.ts';
 import { createStarter } from './starter.ts';
 import { Terminal } from './terminal.ts';
 
+type Edit = (text: string) => string;
+
 const QUIET = ['--no-audit', '--no-fund', '--loglevel=error'];
 
 /** A user's application: a project created by `nest new`, plus the module in `example/`. */
 export class Application {
-  #folder;
-  #recipe;
+  readonly #folder: string;
+  readonly #recipe: Recipe;
   /** The file that starts the built application. */
-  #main;
+  #main: string;
 
-  /** @param {import('./applications.ts').Recipe} recipe */
-  constructor(folder, recipe) {
+  constructor(folder: string, recipe: Recipe) {
     this.#folder = folder;
     this.#recipe = recipe;
+    this.#main = join(folder, 'dist/main.js');
   }
 
-  async create() {
+  async create(): Promise<void> {
     const { versions = {} } = this.#recipe;
     await createStarter(this.#folder, this.#recipe);
     this.#edit('package.json', (text) => {
-      const manifest = JSON.parse(text);
+      const manifest = JSON.parse(text) as Required<Manifest>;
       for (const [name, version] of Object.entries(versions)) {
         const kind = name in manifest.dependencies ? 'dependencies' : 'devDependencies';
         manifest[kind][name] = version;
@@ -45,9 +49,9 @@ export class Application {
    *
    * @param redis the URL of a Redis server
    */
-  addExample(redis) {
+  addExample(redis: string): void {
     const backend = this.#recipe.redis ? redis : 'sqlite:./locks.db';
-    const change = (text) => text.replace('sqlite:./locks.db', backend);
+    const change: Edit = (text) => text.replace('sqlite:./locks.db', backend);
     this.#copyModule('example', 'seats', change);
     this.#importModule("{ SeatsModule } from './seats/seats.module.js'", 'SeatsModule');
     if (this.#recipe.bundled) {
@@ -64,14 +68,14 @@ export class Application {
     }
     if (!this.#recipe.typeorm) return;
     // The starter of NestJS 10 lacks `esModuleInterop`, so a default import of libsql would be undefined.
-    const adaptDriverImport = (text) =>
+    const adaptDriverImport: Edit = (text) =>
       this.#recipe.cli === 10 ? text.replace('import libsql', 'import * as libsql') : text;
     this.#copyModule('with-typeorm', 'stock', adaptDriverImport);
     this.#importModule("{ StockModule } from './stock/stock.module.js'", 'StockModule');
   }
 
   /** @param source where to install this package from: a tarball, or the URL of a git repository */
-  async install(source) {
+  async install(source: string): Promise<void> {
     const { manager = 'npm', packages = [], redis, fromGit } = this.#recipe;
     const drivers = redis ? ['ioredis'] : ['libsql'];
     const names = packages.map((specifier) => specifier.replace(/(?<=.)@.*/, ''));
@@ -86,15 +90,13 @@ export class Application {
     }
   }
 
-  async build() {
+  async build(): Promise<void> {
     await this.#npm('run', 'build');
-    this.#main = this.#recipe.bundled
-      ? await bundle(this.#folder, this.#isModule())
-      : join(this.#folder, 'dist/main.js');
+    if (this.#recipe.bundled) this.#main = await bundle(this.#folder, this.#isModule());
   }
 
   /** Starts the application twice, and calls its locked methods over HTTP. */
-  async checkResponses() {
+  async checkResponses(): Promise<void> {
     const paths = ['/seats/12A', '/seats/12A'];
     const expected = ['Seat 12A is taken', 'Seat 12A is yours'];
     if (this.#recipe.typeorm) {
@@ -115,53 +117,53 @@ export class Application {
   }
 
   /** Runs the application's tests, including those of the starter. */
-  async test() {
+  async test(): Promise<void> {
     await new Terminal(this.#folder).run('npm test\nnpm run test:e2e');
   }
 
-  #copyModule(source, folder, change = (text) => text) {
+  #copyModule(source: string, folder: string, change: Edit = (text) => text): void {
     const [from, to] = [join(ROOT, 'scripts/apps', source), join(this.#folder, 'src', folder)];
     cpSync(from, to, { recursive: true });
     for (const file of readdirSync(from))
       this.#edit(join('src', folder, file), (text) => this.#adaptImports(change(text)));
   }
 
-  #importModule(line, name) {
+  #importModule(line: string, name: string): void {
     this.#edit('src/app.module.ts', (text) =>
       this.#adaptImports(`import ${line};\n${text.replace('imports: [', `imports: [${name}, `)}`),
     );
   }
 
   /** Removes `.js` from relative imports in CommonJS projects, where the Jest of older starters cannot resolve it. */
-  #adaptImports(text) {
+  #adaptImports(text: string): string {
     return this.#isModule() ? text : text.replace(/from '(\.[^']*)\.js'/g, "from '$1'");
   }
 
-  #isModule() {
-    return JSON.parse(readFileSync(join(this.#folder, 'package.json'), 'utf8')).type === 'module';
+  #isModule(): boolean {
+    return readManifest(this.#folder).type === 'module';
   }
 
-  #edit(file, change) {
+  #edit(file: string, change: Edit): void {
     const path = join(this.#folder, file);
     writeFileSync(path, change(readFileSync(path, 'utf8')));
   }
 
-  #npm(...args) {
+  #npm(...args: string[]): Promise<string> {
     return npm(args, this.#folder);
   }
 }
 
 /** The starter's ObserveModule would post telemetry to its vendor. */
-function removeObserveModule(source) {
+function removeObserveModule(source: string): string {
   const changed = source.replace(/(\s*\/\/.*)*\s*ObserveModule\.forRoot\(\{[^}]*\}\),/, '');
   if (changed.includes('ObserveModule.forRoot')) throw new ScriptError(`Cannot remove ObserveModule from:\n${source}`);
   return changed;
 }
 
 /** Turns a folder into a git repository with one commit, so that npm can install it from a git URL. */
-export async function createRepository(folder) {
+export async function createRepository(folder: string): Promise<void> {
   const identity = ['-c', 'user.name=apps', '-c', 'user.email=apps@localhost'];
-  const git = (...args) => capture('git', [...identity, ...args], { cwd: folder });
+  const git = (...args: string[]) => capture('git', [...identity, ...args], { cwd: folder });
   await git('init', '--quiet');
   await git('add', '--all');
   await git('commit', '--quiet', '--message=Working tree');

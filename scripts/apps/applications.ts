@@ -1,29 +1,39 @@
-/**
- * The applications of `npm run apps`, by name. Each is a NestJS starter project with a few changes.
- *
- * @typedef {object} Recipe
- * @property {number | 'latest'} cli major version of @nestjs/cli
- * @property {string[]} [flags] additional options of `nest new`
- * @property {'new' | 'existing'} [quickStart] follows the manual's quick start for this kind of project, and changes
- * nothing else
- * @property {'npm' | 'pnpm'} [manager]
- * @property {Record<string, string>} [versions] package versions that override the starter's
- * @property {string[]} [packages] additional packages to install
- * @property {boolean} [typeorm] whether to add a database and a method with a fenced transaction
- * @property {boolean} [schedule] whether to add a cron job that runs once per tick
- * @property {boolean} [redis] whether to use the Redis backend instead of SQLite
- * @property {boolean} [bundled] whether to bundle with esbuild into one file, which runs without `node_modules`, and
- * to add a method with a parameter that esbuild renames
- * @property {boolean} [nx] whether to build and test with the settings of an Nx workspace, and to add a job with a spec
- * @property {boolean} [shop] whether to copy the sample application instead of the example
- * @property {boolean} [fromGit] whether this package is installed from its git repository
- */
+/** An application of `npm run apps`: a NestJS starter project with a few changes. */
+export interface Recipe {
+  /** The major version of @nestjs/cli. */
+  readonly cli: number | 'latest';
+  /** Additional options of `nest new`. */
+  readonly flags?: string[];
+  /** Follows the manual's quick start for this kind of project, and changes nothing else. */
+  readonly quickStart?: 'new' | 'existing';
+  readonly manager?: 'npm' | 'pnpm';
+  /** Package versions that override the starter's. */
+  readonly versions?: Record<string, string>;
+  /** Additional packages to install. */
+  readonly packages?: string[];
+  /** Adds a database and a method with a fenced transaction. */
+  readonly typeorm?: boolean;
+  /** Adds a cron job that runs once per tick. */
+  readonly schedule?: boolean;
+  /** Uses the Redis backend instead of SQLite. */
+  readonly redis?: boolean;
+  /**
+   * Bundles with esbuild into one file, which runs without `node_modules`, and adds a method with a parameter that
+   * esbuild renames.
+   */
+  readonly bundled?: boolean;
+  /** Builds and tests with the settings of an Nx workspace, and adds a job with a spec. */
+  readonly nx?: boolean;
+  /** Copies the sample application instead of the example. */
+  readonly shop?: boolean;
+  /** Installs this package from its git repository. */
+  readonly fromGit?: boolean;
+}
 
 const NEST_PACKAGES = ['common', 'core', 'platform-express', 'testing'].map((part) => `@nestjs/${part}`);
-const withNestVersion = (version) => Object.fromEntries(NEST_PACKAGES.map((name) => [name, version]));
+const withNestVersion = (version: string) => Object.fromEntries(NEST_PACKAGES.map((name) => [name, version]));
 
-/** @type {Record<string, Recipe>} */
-export const APPLICATIONS = {
+export const APPLICATIONS: Record<string, Recipe> = {
   'quick-start': { cli: 'latest', quickStart: 'new' },
   'quick-start-no-observe': { cli: 'latest', quickStart: 'new', flags: ['--no-observe'] },
   'quick-start-existing': { cli: 'latest', quickStart: 'existing' },

@@ -7,7 +7,7 @@ import { ROOT, ScriptError } from '../support/script.ts';
 const GUIDE = 'docs/integrations/bundlers.md';
 
 /** Bundles a built application with the esbuild command of the manual, and returns the path of the bundle. */
-export async function bundle(folder, isModule) {
+export async function bundle(folder: string, isModule: boolean): Promise<string> {
   const { command, outfile } = readCommand(isModule ? 'ES modules' : 'CommonJS');
   await capture('sh', ['-c', command], { cwd: folder, env: innerEnvironment(), extendEnv: false, preferLocal: false });
   // Outside the project, the bundle can use neither its node_modules nor its package.json.
@@ -19,7 +19,7 @@ export async function bundle(folder, isModule) {
 }
 
 /** Finds the code block whose opening comment starts with `label`. */
-function readCommand(label) {
+function readCommand(label: string): { command: string; outfile: string } {
   const blocks = readFileSync(join(ROOT, GUIDE), 'utf8').split(/^```\w*\n/m);
   const command = blocks.find((block) => block.startsWith(`# ${label}`));
   const outfile = command?.match(/--outfile=(\S+)/)?.[1];

@@ -15,7 +15,7 @@ const OUTSIDE_CONNECTION = /Refused an outside connection to .*/;
  * Throws if an application or its tests have printed a warning or an error of this package, left a handle open, or
  * tried to reach another host.
  */
-export function checkOutput(output) {
+export function checkOutput(output: string): void {
   const text = stripVTControlCharacters(output);
   if (OPEN_HANDLE.test(text)) throw new ScriptError(`Jest reported an open handle:\n${text}`);
 

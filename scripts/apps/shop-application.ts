@@ -3,20 +3,21 @@ import { join } from 'node:path';
 import pMap from 'p-map';
 import { ROOT, ScriptError } from '../support/script.ts';
 import { Application } from './application.ts';
+import type { Recipe } from './applications.ts';
 import { withProcess } from './requests.ts';
 
 const GUIDE = 'sample-app/README.md';
 
 /** A project created by `nest new`, with an unchanged copy of the sample application and the packages of its README. */
 export class ShopApplication extends Application {
-  #folder;
+  readonly #folder: string;
 
-  constructor(folder, recipe) {
+  constructor(folder: string, recipe: Recipe) {
     super(folder, { ...recipe, packages: readPackages() });
     this.#folder = folder;
   }
 
-  addExample() {
+  override addExample(): void {
     for (const name of ['src', 'test']) {
       rmSync(join(this.#folder, name), { recursive: true });
       cpSync(join(ROOT, 'sample-app', name), join(this.#folder, name), { recursive: true });
@@ -24,8 +25,9 @@ export class ShopApplication extends Application {
   }
 
   /** Sends 150 buyers, ten at a time, to two instances that differ only in `PORT`. */
-  async checkResponses() {
-    const withShop = (work) => withProcess(join(this.#folder, 'dist/main.js'), this.#folder, work);
+  override async checkResponses(): Promise<void> {
+    const withShop = (work: (port: number) => Promise<number[]>) =>
+      withProcess(join(this.#folder, 'dist/main.js'), this.#folder, work);
     const buyers = Array.from({ length: 150 }, (_, i) => i);
     const statuses = await withShop((first) =>
       withShop((second) => pMap(buyers, (i) => order(i % 2 ? first : second, i), { concurrency: 10 })),
@@ -36,14 +38,14 @@ export class ShopApplication extends Application {
   }
 }
 
-function readPackages() {
+function readPackages(): string[] {
   const text = readFileSync(join(ROOT, GUIDE), 'utf8').replaceAll('\\\n', '');
   const packages = /^npm install (@nestjs.*)/m.exec(text)?.[1];
   if (!packages) throw new ScriptError(`${GUIDE} has no line that starts with "npm install @nestjs".`);
   return packages.split(/\s+/);
 }
 
-async function order(port, number) {
+async function order(port: number, number: number): Promise<number> {
   const response = await fetch(`http://127.0.0.1:${port}/orders`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },

@@ -6,15 +6,15 @@ import { waitUntilListening } from './requests.ts';
 
 /** Runs shell commands in a project, as its developer would. A command fails if it prints a warning of this package. */
 export class Terminal {
-  #options;
+  readonly #options;
 
-  constructor(cwd, variables = {}) {
+  constructor(cwd: string, variables: NodeJS.ProcessEnv = {}) {
     const env = { ...innerEnvironment(), ...SHOW_WARNINGS, ...variables };
-    this.#options = { cwd, env, extendEnv: false, stdin: 'ignore', all: true, reject: false };
+    this.#options = { cwd, env, extendEnv: false, stdin: 'ignore', all: true, reject: false } as const;
   }
 
   /** Runs commands to their end, and returns their output. */
-  async run(commands) {
+  async run(commands: string): Promise<string> {
     const result = await execa('sh', ['-ec', commands], this.#options);
     if (result.failed) throw new ScriptError(result.message, result.exitCode);
 
@@ -23,21 +23,21 @@ export class Terminal {
   }
 
   /** Runs a server until `work` has settled. `work` starts when the server listens on `port`. */
-  async serve(command, port, work) {
+  async serve(command: string, port: number, work: () => Promise<void>): Promise<void> {
     // `npm start` does not pass a signal on to the application, so the command gets a process group of its own.
     const child = execa('sh', ['-ec', command], { ...this.#options, detached: true });
     const stop = () => stopGroup(child.pid);
     // Ctrl-C does not reach that group.
-    const interrupt = (signal) => {
+    const interrupt = (signal: NodeJS.Signals) => {
       stop();
       process.kill(process.pid, signal);
     };
     process.once('SIGINT', interrupt).once('SIGTERM', interrupt);
 
     try {
-      await waitUntilListening(port, child).catch(async (error) => {
+      await waitUntilListening(port, child).catch(async (error: unknown) => {
         stop();
-        throw new ScriptError(`${error.message}\n${(await child).all}`);
+        throw new ScriptError(`${(error as Error).message}\n${(await child).all}`);
       });
       await work();
     } finally {
@@ -50,11 +50,14 @@ export class Terminal {
   }
 }
 
-function stopGroup(pid) {
+function stopGroup(pid: number | undefined): void {
+  // The shell could not be started.
+  if (pid === undefined) return;
+
   try {
     process.kill(-pid, 'SIGTERM');
   } catch (error) {
-    const hasEnded = error.code === 'ESRCH';
+    const hasEnded = (error as NodeJS.ErrnoException).code === 'ESRCH';
     if (!hasEnded) throw error;
   }
 }

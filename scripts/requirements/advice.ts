@@ -1,14 +1,16 @@
 // Tells the user how to get the `unavailable` requirements of a plan.
 import { getUrlVariable } from './configured-servers.ts';
+import type { InspectedRequirement } from './provide.ts';
 
-export const listNames = (requirements) => requirements.map(({ name }) => name).join(', ');
+export const listNames = (requirements: readonly InspectedRequirement[]) =>
+  requirements.map(({ name }) => name).join(', ');
 
 /** Returns the lines of the advice. */
-export function adviseOn(unavailable) {
+export function adviseOn(unavailable: readonly InspectedRequirement[]): string[] {
   const packages = [...new Set(unavailable.flatMap(({ missingPackages }) => missingPackages))];
   const fromCondaForge = unavailable.filter(({ needsMicromamba }) => needsMicromamba);
   const replaceable = unavailable.filter(({ isReplaceable }) => isReplaceable);
-  const lines = [];
+  const lines: string[] = [];
   if (packages.length > 0) {
     lines.push(
       `  sudo apt-get install ${packages.join(' ')}`,

@@ -4,12 +4,16 @@ import { download, DOWNLOADS, isDownloaded } from '../../test/support/servers/do
 import { findProgram, locate } from '../../test/support/servers/locate.mjs';
 import { installTools, areToolsInstalled } from '../support/install-tools.ts';
 
-/**
- * @typedef {object} Inspection What this machine lacks of one requirement.
- * @property {string[]} [missingPackages]
- * @property {() => Promise<unknown>} [install] installs what is missing besides those packages
- * @property {boolean} [needsMicromamba] whether `install` runs micromamba
- */
+/** What this machine lacks of one requirement. */
+export interface Inspection {
+  readonly missingPackages?: readonly string[];
+  /** Installs what is missing besides those packages. */
+  readonly install?: (() => Promise<unknown>) | undefined;
+  /** Whether `install` runs micromamba. */
+  readonly needsMicromamba?: boolean;
+}
+
+type Program = (typeof PROGRAMS)[keyof typeof PROGRAMS];
 
 const PYTHON_MODULES = {
   'redis-py': { module: 'redis.lock', packages: ['python3-redis'] },
@@ -18,21 +22,27 @@ const PYTHON_MODULES = {
 /** The variables that give the path of a program. */
 const PATH_VARIABLES = { chromium: 'LOCKED_CHROMIUM', mysql: 'LOCKED_MYSQLD', mongodb: 'LOCKED_MONGOD' };
 
-export const succeeds = (program, args, env) => spawnSync(program, args, { env, stdio: 'ignore' }).status === 0;
+const isIn = <Table extends object>(table: Table, name: PropertyKey): name is keyof Table => Object.hasOwn(table, name);
 
-function inspectPrograms(programs, env) {
+export const succeeds = (program: string, args: string[], env: NodeJS.ProcessEnv) =>
+  spawnSync(program, args, { env, stdio: 'ignore' }).status === 0;
+
+function inspectPrograms(programs: Program[], env: NodeJS.ProcessEnv): Inspection {
   const missing = programs.filter((program) => !findProgram(program, env));
   return { missingPackages: missing.flatMap(({ packages }) => packages) };
 }
 
-function inspectPythonModule({ module, packages }, env) {
+function inspectPythonModule(
+  { module, packages }: { module: string; packages: string[] },
+  env: NodeJS.ProcessEnv,
+): Inspection {
   const isInstalled = ['/usr/bin/python3', 'python3'].some((python) =>
     succeeds(python, ['-c', `import ${module}`], env),
   );
   return { missingPackages: isInstalled ? [] : packages };
 }
 
-function inspectDownload(name, env) {
+function inspectDownload(name: keyof typeof DOWNLOADS, env: NodeJS.ProcessEnv): Inspection {
   if (name === 'mongodb' && locate('mongod', env)) return {};
   const install = isDownloaded(name) ? undefined : () => download(name);
   if (DOWNLOADS[name].installer === 'micromamba') return { install, needsMicromamba: Boolean(install) };
@@ -40,17 +50,18 @@ function inspectDownload(name, env) {
 }
 
 /** Returns the Debian packages that a requirement consists of, or that its download needs. */
-export function listPackages(name) {
-  if (DOWNLOADS[name]?.installer === 'mvn') return [...PROGRAMS.java.packages, ...PROGRAMS.maven.packages];
-  return (PROGRAMS[name] ?? PYTHON_MODULES[name])?.packages ?? [];
+export function listPackages(name: string): string[] {
+  if (isIn(DOWNLOADS, name) && DOWNLOADS[name].installer === 'mvn')
+    return [...PROGRAMS.java.packages, ...PROGRAMS.maven.packages];
+  if (isIn(PROGRAMS, name)) return PROGRAMS[name].packages;
+  return isIn(PYTHON_MODULES, name) ? PYTHON_MODULES[name].packages : [];
 }
 
-/** @returns {Inspection} */
-export function inspect(name, env) {
-  if (name in PATH_VARIABLES && env[PATH_VARIABLES[name]]) return {};
-  if (name in PROGRAMS) return inspectPrograms([PROGRAMS[name]], env);
-  if (name in PYTHON_MODULES) return inspectPythonModule(PYTHON_MODULES[name], env);
-  if (name in DOWNLOADS) return inspectDownload(name, env);
+export function inspect(name: string, env: NodeJS.ProcessEnv): Inspection {
+  if (isIn(PATH_VARIABLES, name) && env[PATH_VARIABLES[name]]) return {};
+  if (isIn(PROGRAMS, name)) return inspectPrograms([PROGRAMS[name]], env);
+  if (isIn(PYTHON_MODULES, name)) return inspectPythonModule(PYTHON_MODULES[name], env);
+  if (isIn(DOWNLOADS, name)) return inspectDownload(name, env);
   const folder = name.slice('tools/'.length);
   return areToolsInstalled(folder) ? {} : { install: () => installTools(folder) };
 }

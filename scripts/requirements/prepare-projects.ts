@@ -8,10 +8,13 @@ import { planRequirements, provide } from './provide.ts';
  * Installs what the projects need. Returns the arguments with which Jest leaves out the specs of a missing server, and
  * the lines of the summary about them.
  *
- * @param {readonly string[]} projects
  * @throws ScriptError before installing anything, if something is unavailable and `mayOmit` is not set
  */
-export async function prepareProjects(projects, env, { mayOmit }) {
+export async function prepareProjects(
+  projects: readonly string[],
+  env: NodeJS.ProcessEnv,
+  { mayOmit }: { mayOmit: boolean },
+): Promise<{ omitArgs: string[]; notes: string[] }> {
   const plan = planRequirements(listRequirements(listSpecsOf(projects), env), env);
   if (plan.unavailable.length > 0 && !mayOmit) {
     const problem = `These specs need what this machine lacks: ${listNames(plan.unavailable)}. To get it:`;
@@ -19,8 +22,8 @@ export async function prepareProjects(projects, env, { mayOmit }) {
   }
   await provide(plan, env);
 
-  const omitArgs = [];
-  const notes = [];
+  const omitArgs: string[] = [];
+  const notes: string[] = [];
   for (const [tag, servers] of Object.entries(SERVERS_BY_TAG)) {
     const lacking = plan.unavailable.filter(({ name }) => servers.includes(name));
     if (lacking.length === 0) continue;

@@ -6,6 +6,6 @@ import { ROOT } from './script.ts';
 export const WITH_CHECK_TOOLS = { localDir: join(ROOT, 'tools/checks') };
 
 /** Installs the linter, the formatter and the other packages of tools/checks, unless they are up to date. */
-export async function installCheckTools() {
+export async function installCheckTools(): Promise<void> {
   if (!areToolsInstalled('checks')) await installTools('checks');
 }

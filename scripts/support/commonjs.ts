@@ -12,7 +12,7 @@ const COPY = join(ROOT, 'dist/commonjs');
  */
 const DEFERRED_REQUIRE = /Promise\.resolve\(\)\.then\(\(\) => (__importStar\(require\([^()]+\)\))\)/g;
 
-function rewrite(file) {
+function rewrite(file: string): void {
   const code = readFileSync(file, 'utf8');
   writeFileSync(
     file,
@@ -24,9 +24,9 @@ function rewrite(file) {
  * Converts the ES modules in dist/lib to CommonJS, and copies their type declarations. Jest and other tools that cannot
  * `require()` ES modules use this copy.
  */
-export async function writeCommonJs() {
+export async function writeCommonJs(): Promise<void> {
   await compile(['-p', 'lib/tsconfig.commonjs.json']);
-  for (const file of readdirSync(MODULES, { recursive: true })) {
+  for (const file of readdirSync(MODULES, { recursive: true, encoding: 'utf8' })) {
     if (file.endsWith('.d.ts')) cpSync(join(MODULES, file), join(COPY, file));
     if (file.endsWith('.js')) rewrite(join(COPY, file));
   }

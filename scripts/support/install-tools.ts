@@ -6,7 +6,7 @@ import { install, matchesLockFile } from './install.ts';
 import { ROOT } from './script.ts';
 
 /** Returns the Prisma schemas in a folder whose client is missing or out of date. */
-function listStaleSchemas(folder) {
+function listStaleSchemas(folder: string) {
   return readdirSync(folder)
     .filter((file) => file.endsWith('.prisma'))
     .map((schema) => {
@@ -16,13 +16,13 @@ function listStaleSchemas(folder) {
     .filter(({ source, stamp }) => !existsSync(stamp) || readFileSync(stamp, 'utf8') !== source);
 }
 
-export function areToolsInstalled(name) {
+export function areToolsInstalled(name: string): boolean {
   const folder = join(ROOT, 'tools', name);
   return matchesLockFile(folder) && listStaleSchemas(folder).length === 0;
 }
 
 /** Installs a folder of `tools/`, and generates a Prisma client for each schema in it. */
-export async function installTools(name) {
+export async function installTools(name: string): Promise<void> {
   const cwd = join(ROOT, 'tools', name);
   await withInstallLock(name, () => {
     install(`tools/${name}`);

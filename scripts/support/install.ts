@@ -1,7 +1,8 @@
 // Runs before any package is installed, so it may only import Node's own modules.
-import { spawnSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { spawnSync, type SpawnSyncOptions } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
+import { readLockFile } from './manifest.ts';
 import { ROOT, ScriptError } from './script.ts';
 
 const CI_OPTIONS = [
@@ -13,8 +14,8 @@ const REGISTRY_SETTING =
   /^npm_config_(@|\/\/|registry|cache|userconfig|globalconfig|ca(file)?$|strict_ssl|(https?_|no_?)?proxy)/i;
 
 /** Keeps the registry settings of an outer npm process and drops its other options (`json`, `omit`, `dry_run` …). */
-export function innerEnvironment(env = process.env) {
-  const isKept = (name) => !/^npm_config_/i.test(name) || REGISTRY_SETTING.test(name);
+export function innerEnvironment(env = process.env): NodeJS.ProcessEnv {
+  const isKept = (name: string) => !/^npm_config_/i.test(name) || REGISTRY_SETTING.test(name);
   return Object.fromEntries(Object.entries(env).filter(([name]) => isKept(name)));
 }
 
@@ -23,12 +24,17 @@ export function innerEnvironment(env = process.env) {
  *
  * @returns a note for `stage()`
  */
-export function install(folder = '.') {
+export function install(folder = '.'): string {
   const cwd = join(ROOT, folder);
   if (matchesLockFile(cwd)) return '(up to date)';
   console.error(`Installing the packages of ${join(folder, 'package-lock.json')} …`);
   const args = ['ci', ...CI_OPTIONS, '--ignore-scripts'];
-  const options = { cwd, env: innerEnvironment(), stdio: ['ignore', 2, 2], shell: process.platform === 'win32' };
+  const options: SpawnSyncOptions = {
+    cwd,
+    env: innerEnvironment(),
+    stdio: ['ignore', 2, 2],
+    shell: process.platform === 'win32',
+  };
   const { status } = spawnSync('npm', args, options);
   if (status === 0) return '';
   throw new ScriptError(
@@ -39,7 +45,7 @@ export function install(folder = '.') {
 /**
  * Installs better-sqlite3 outside the root `node_modules`, so that only processes with the returned environment find it.
  */
-export function installBetterSqlite3() {
+export function installBetterSqlite3(): NodeJS.ProcessEnv {
   const folder = 'tools/better-sqlite3';
   install(folder);
   const modules = join(ROOT, folder, 'node_modules');
@@ -47,11 +53,10 @@ export function installBetterSqlite3() {
 }
 
 /** npm records what it has installed in `node_modules/.package-lock.json`. */
-export function matchesLockFile(folder) {
+export function matchesLockFile(folder: string): boolean {
   const record = join(folder, 'node_modules/.package-lock.json');
   if (!existsSync(record)) return false;
-  const read = (file) => JSON.parse(readFileSync(file, 'utf8')).packages;
-  const [locked, installed] = [read(join(folder, 'package-lock.json')), read(record)];
+  const [locked, installed] = [readLockFile(join(folder, 'package-lock.json')), readLockFile(record)];
   return (
     Object.entries(locked).every(([path, { optional }]) => path === '' || optional || path in installed) &&
     Object.entries(installed).every(([path, { version }]) => locked[path]?.version === version)

@@ -1,3 +1,6 @@
+import type { Manifest } from './manifest.ts';
+import type { Replacement } from './test-with-packages.ts';
+
 /** The NestJS packages with their transports, the drivers and the ORMs. Compilers and test tools keep their versions. */
 const UPGRADED = [
   /^@nestjs\/(?!cli$)/,
@@ -9,10 +12,17 @@ const UPGRADED = [
 ];
 
 /** These stay in their major version, because another folder or an alias has the newest one. */
-const PREVIOUS_MAJORS = { '.': /^(@mikro-orm\/.*|ioredis|redis)$/, 'tools/clients': /^postgres$/ };
+const PREVIOUS_MAJORS: Record<string, RegExp> = {
+  '.': /^(@mikro-orm\/.*|ioredis|redis)$/,
+  'tools/clients': /^postgres$/,
+};
 
 /** Each of these gets the version that the other package depends on, or else the version of that package. */
-const FOLLOWS = { prisma: '@prisma/client', '@mikro-orm/core': '@mikro-orm/postgresql', cron: '@nestjs/schedule' };
+const FOLLOWS: Record<string, string> = {
+  prisma: '@prisma/client',
+  '@mikro-orm/core': '@mikro-orm/postgresql',
+  cron: '@nestjs/schedule',
+};
 
 export const UPGRADED_FOLDERS = ['.', 'tools/clients', 'tools/prisma', 'tools/prisma-8'];
 
@@ -26,12 +36,12 @@ export const DEPENDENT_SPECS = [
 ];
 
 /** Returns the packages to upgrade in a folder, each with its argument for `npm install` and any package it follows. */
-export function listUpgrades(folder, manifest) {
+export function listUpgrades(folder: string, manifest: Manifest): Replacement[] {
   return Object.entries({ ...manifest.dependencies, ...manifest.devDependencies })
     .filter(([name]) => UPGRADED.some((pattern) => pattern.test(name)))
     .map(([name, range]) => {
       const alias = /^npm:.+@/.exec(range)?.[0] ?? '';
-      const version = PREVIOUS_MAJORS[folder]?.test(name) ? /\d+/.exec(range)[0] : 'latest';
+      const version = PREVIOUS_MAJORS[folder]?.test(name) ? /\d+/.exec(range)?.[0] : 'latest';
       return { name, argument: `${name}@${alias}${version}`, follows: FOLLOWS[name] };
     });
 }

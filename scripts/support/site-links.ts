@@ -1,5 +1,5 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 
 const ORIGIN = 'http://site.invalid';
 
@@ -8,18 +8,19 @@ const ORIGIN = 'http://site.invalid';
  *
  * @param base the path at which the site is served, such as `/`
  */
-export function findDeadSiteLinks(folder, base) {
-  const files = readdirSync(folder, { recursive: true }).filter((file) => file.endsWith('.html'));
+export function findDeadSiteLinks(folder: string, base: string): string[] {
+  const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.html'));
   const pages = new Map(files.map((file) => [join(folder, file), readFileSync(join(folder, file), 'utf8')]));
-  const exists = ({ pathname, hash }) => {
+  const exists = ({ pathname, hash }: URL) => {
     if (!pathname.startsWith(base)) return false;
     const file = join(folder, decodeURIComponent(pathname.replace(/\/$/, '/index.html').slice(base.length)));
     if (hash === '') return existsSync(file);
     return pages.get(file)?.includes(` id="${decodeURIComponent(hash.slice(1))}"`) ?? false;
   };
-  return files.flatMap((file) => {
-    const matches = pages.get(join(folder, file)).matchAll(/<(?:a|img)\b[^>]* (?:href|src)="([^"]*)"/g);
-    return [...new Set([...matches].map(([, link]) => link))]
+  return [...pages].flatMap(([path, html]) => {
+    const file = relative(folder, path);
+    const matches = html.matchAll(/<(?:a|img)\b[^>]* (?:href|src)="([^"]*)"/g);
+    return [...new Set([...matches].map(([, link = '']) => link))]
       .filter((link) => {
         const url = new URL(link, `${ORIGIN}${base}${file}`);
         return url.origin === ORIGIN && !exists(url);

@@ -1,18 +1,21 @@
-const durations = [];
+/** The work of a stage. It may return a note to print with the duration. */
+export type StageBody = () => string | void | Promise<string | void>;
 
-export const seconds = (ms) => `${(ms / 1000).toFixed(1)} s`;
+const durations: string[] = [];
 
-/** Runs a named stage and prints its duration. `body` may return a note to print with it. */
-export async function stage(name, body) {
+export const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`;
+
+/** Runs a named stage and prints its duration. */
+export async function stage(name: string, body: StageBody): Promise<void> {
   const start = performance.now();
-  const finish = (mark, note) => {
+  const finish = (mark: string, note = '') => {
     const duration = seconds(performance.now() - start);
     durations.push(`${name} ${duration}`);
     console.log([`${mark} ${name}`, duration, note].filter(Boolean).join('  '));
   };
   console.log(`… ${name}`);
   try {
-    finish('✓', await body());
+    finish('✓', (await body()) ?? '');
   } catch (error) {
     finish('✗');
     throw error;

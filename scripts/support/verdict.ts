@@ -1,27 +1,28 @@
+import type { JestRun } from './jest-run.ts';
 import { describeLeftOut } from './versions.ts';
 
 const LINES_PER_FAILURE = 20;
 
-/**
- * @typedef {object} Outcome The result of one stage, or of several together.
- * @property {number} passed
- * @property {number} failed
- * @property {string[]} problems lines to print before the total; any problem fails the command
- * @property {string[]} retries one line for each retry, or run with excused checks, after a machine stall
- * @property {string[]} [versions] the versions that its specs tested
- */
+/** The result of one stage, or of several together. */
+export interface Outcome {
+  readonly passed: number;
+  readonly failed: number;
+  /** Lines to print before the total. Any problem fails the command. */
+  readonly problems: string[];
+  /** One line for each retry, or run with excused checks, after a machine stall. */
+  readonly retries: string[];
+  /** The versions that its specs tested. */
+  readonly versions?: string[];
+}
 
-/** @returns {Outcome} a stage that failed without test results, which counts as one failure */
-export const failure = (problem) => ({ passed: 0, failed: 1, problems: [problem], retries: [] });
+/** Returns the outcome of a stage that failed without test results, which counts as one failure. */
+export const failure = (problem: string): Outcome => ({ passed: 0, failed: 1, problems: [problem], retries: [] });
 
 /**
  * Evaluates a Jest run. A spec file that does not load, a skipped test and an empty run all fail the command. With
  * `filtersByName`, skipped tests are expected.
- *
- * @param {{ code: number, results?: any, retries?: string[] }} run `results` is Jest's JSON output
- * @returns {Outcome}
  */
-export function evaluateRun({ code, results, retries = [] }, { filtersByName = false } = {}) {
+export function evaluateRun({ code, results, retries = [] }: JestRun, { filtersByName = false } = {}): Outcome {
   if (!results) return { ...failure('The specs were interrupted.'), retries };
   const passed = results.numPassedTests;
   const failed = results.numFailedTests + results.numRuntimeErrorTestSuites;
@@ -40,14 +41,11 @@ export function evaluateRun({ code, results, retries = [] }, { filtersByName = f
   return { passed, failed, problems, retries };
 }
 
-/**
- * Adds up outcomes. The last of the returned lines is the total.
- *
- * @param {Outcome[]} outcomes
- */
-export function verdict(outcomes) {
-  const sum = (field) => outcomes.reduce((total, outcome) => total + outcome[field], 0);
-  const [problems, retries] = ['problems', 'retries'].map((field) => outcomes.flatMap((outcome) => outcome[field]));
+/** Adds up outcomes. The last of the returned lines is the total. */
+export function verdict(outcomes: Outcome[]): { lines: string[]; exitCode: number } {
+  const sum = (field: 'passed' | 'failed') => outcomes.reduce((total, outcome) => total + outcome[field], 0);
+  const problems = outcomes.flatMap((outcome) => outcome.problems);
+  const retries = outcomes.flatMap((outcome) => outcome.retries);
   const versions = outcomes.flatMap((outcome) => outcome.versions ?? []);
   const lines = [
     ...problems,

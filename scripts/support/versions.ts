@@ -1,49 +1,49 @@
 // Reads the declarations in test/versions.mjs.
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { VERSIONS as DECLARED } from '../../test/versions.mjs';
+import { type Version, VERSIONS as DECLARED } from '../../test/versions.mjs';
+import { readManifest } from './manifest.ts';
 import { ROOT, ScriptError } from './script.ts';
 
-/** @type {Record<string, import('../../test/versions.mjs').Version>} */
-export const VERSIONS = DECLARED;
-export const VERSION_NAMES = Object.keys(VERSIONS);
+export type VersionName = keyof typeof DECLARED;
+
+export const VERSIONS: Record<VersionName, Version> = DECLARED;
+export const VERSION_NAMES = Object.keys(VERSIONS) as VersionName[];
+
+function toVersionName(name: string): VersionName {
+  if (Object.hasOwn(VERSIONS, name)) return name as VersionName;
+  throw new ScriptError(`Unknown version "${name}". Use "all" alone, or any of: ${VERSION_NAMES.join(', ')}.`, 2);
+}
 
 /**
  * Returns the names of the versions that a run tests.
  *
- * @param {string} [selection] the value of `--with` or LOCKED_WITH
+ * @param selection the value of `--with` or LOCKED_WITH
  * @throws ScriptError if a name is unknown, or the selection has several versions of NestJS
  */
-export function selectVersions(selection = '') {
+export function selectVersions(selection = ''): VersionName[] {
   if (selection === 'all') return VERSION_NAMES.filter((name) => !VERSIONS[name].packages);
 
-  const named = [...new Set(selection.split(','))].filter(Boolean);
-  for (const name of named) {
-    if (!VERSION_NAMES.includes(name)) {
-      throw new ScriptError(`Unknown version "${name}". Use "all" alone, or any of: ${VERSION_NAMES.join(', ')}.`, 2);
-    }
-  }
+  const named = [...new Set(selection.split(','))].filter(Boolean).map(toVersionName);
   if (named.filter((name) => VERSIONS[name].group === 'nestjs').length > 1) {
     throw new ScriptError('A run can have only one version of NestJS.', 2);
   }
   const replacedGroups = named.map((name) => VERSIONS[name].group);
-  const isKept = ({ isDefault, group }) => isDefault && !replacedGroups.includes(group);
+  const isKept = ({ isDefault, group }: Version) => isDefault && !replacedGroups.includes(group);
   return VERSION_NAMES.filter((name) => named.includes(name) || isKept(VERSIONS[name]));
 }
 
 /** Returns the one of these versions whose `packages` differ from the installed ones, if there is one. */
-export function findUninstalled(names) {
-  const isInstalled = ([name, wanted]) => {
-    const manifest = join(ROOT, 'node_modules', name, 'package.json');
-    if (!existsSync(manifest)) return false;
-    const { version } = JSON.parse(readFileSync(manifest, 'utf8'));
-    return version.startsWith(`${wanted}.`);
+export function findUninstalled(names: readonly VersionName[]): VersionName | undefined {
+  const isInstalled = ([name, wanted]: [string, number | string]) => {
+    const folder = join(ROOT, 'node_modules', name);
+    return existsSync(join(folder, 'package.json')) && readManifest(folder).version.startsWith(`${wanted}.`);
   };
   return names.find((name) => !Object.entries(VERSIONS[name].packages ?? {}).every(isInstalled));
 }
 
 /** Returns the versions that a run of these specs has tested. One with a `tag` and no `needs` runs only in that tag's specs. */
-export function listTested(selected, specs) {
+export function listTested(selected: readonly string[], specs: readonly string[]): VersionName[] {
   return VERSION_NAMES.filter((name) => {
     const { tag, needs } = VERSIONS[name];
     if (tag === undefined) return selected.includes(name);
@@ -53,7 +53,7 @@ export function listTested(selected, specs) {
 }
 
 /** Returns the line of a summary that names the versions besides `tested`. */
-export function describeLeftOut(tested) {
+export function describeLeftOut(tested: readonly string[]): string {
   const titles = VERSION_NAMES.filter((name) => !tested.includes(name)).map((name) => VERSIONS[name].title);
   return `Versions left out (see test/versions.mjs): ${titles.join(', ') || 'none'}`;
 }

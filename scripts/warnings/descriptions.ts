@@ -1,5 +1,5 @@
 /** The manual's text for each ID of the warning catalogue: a part of the message, and its cause and fix. */
-export const DESCRIPTIONS = {
+export const DESCRIPTIONS: Record<string, [message: string, causeAndFix: string]> = {
   'cache-clear-deletes-locks': [
     'Calling clear() on the cache would delete held locks …',
     'Give the cache a `namespace`, or [use another database](../recipes/caches.md#keep-the-cache-apart-from-the-locks).',

@@ -2,7 +2,13 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
 import { DEPENDENT_SPECS } from '../../../scripts/support/newest-packages.ts';
-import { findProject, listProjects, listSpecsOf, PROJECT_NAMES } from '../../../scripts/support/projects.ts';
+import {
+  findProject,
+  listProjects,
+  listSpecsOf,
+  PROJECT_NAMES,
+  type TestCommand,
+} from '../../../scripts/support/projects.ts';
 import { readTestOptions } from '../../../scripts/support/test-options.ts';
 import { listTested, selectVersions, VERSION_NAMES } from '../../../scripts/support/versions.ts';
 import { runNode } from '../../support/processes/run-node.js';
@@ -40,7 +46,8 @@ describe('the Jest projects', () => {
   });
 
   it('all run in ci.yml', () => {
-    const run = [...readMatrix('ci.yml', 'script').flatMap(listProjects), ...readMatrix('ci.yml', 'project')];
+    const commands = readMatrix('ci.yml', 'script') as TestCommand[];
+    const run = [...commands.flatMap(listProjects), ...readMatrix('ci.yml', 'project')];
     expect(run.sort()).toEqual([...PROJECT_NAMES].sort());
   });
 

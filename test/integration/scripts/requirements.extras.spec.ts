@@ -48,7 +48,7 @@ describe('a spec fails, although this machine has what it needs,', () => {
 });
 
 it('only a run that selects the other database clients needs their large downloads', () => {
-  const listNames = (env: object) =>
+  const listNames = (env: NodeJS.ProcessEnv) =>
     listRequirements(['test/integration/orders.postgres.spec.ts'], env).map(({ name }) => name);
   expect(listNames({})).toEqual(['postgres']);
   expect(listNames({ LOCKED_ALL_ROUNDS: '1' })).toEqual(['postgres', 'redis', 'mariadb']);

@@ -46,7 +46,7 @@ describe('the catalogue of mutants', () => {
   it.each(MUTANTS)(
     '$name has a description, applies to the current code, and names an existing test',
     async (mutant) => {
-      const { description, patch, spec = '', pattern = '' } = mutant;
+      const { description, patch, spec, pattern } = mutant;
       expect(description).toMatch(/\.$/);
       await run('git', ['apply', '--check', patch]);
       const texts = [...readSpec(spec), ...RULES];
@@ -56,7 +56,7 @@ describe('the catalogue of mutants', () => {
   );
 
   it('names only specs that .ci/run runs', () => {
-    expect(MUTANTS.map(({ spec = '' }) => spec).filter((spec) => !runsInCi(spec))).toEqual([]);
+    expect(MUTANTS.map(({ spec }) => spec).filter((spec) => !runsInCi(spec))).toEqual([]);
   });
 
   it.each([...BUGS, ...TUTORIALS])('%s has a mutant', (bug) => {

@@ -1,12 +1,16 @@
 import { spawnSync } from 'node:child_process';
+import type { SpecResult, TestResult } from '../../../scripts/support/jest-run.ts';
 import { evaluateMutant, readMutants } from '../../../scripts/support/mutants.ts';
 import { formatSeedNote } from '../../support/jest/seed-note.mjs';
 
 const MUTANT = { spec: 'test/x.spec.ts', pattern: 'R01 (it counts) … two' };
 
-const spec = (...tests: object[]) => ({
+const spec = (...tests: TestResult[]): SpecResult => ({
   name: '/tmp/copy/test/x.spec.ts',
   message: '  Cannot find module\n  more',
+  status: 'failed',
+  startTime: 0,
+  endTime: 0,
   assertionResults: tests,
 });
 

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readManifest } from '../../../scripts/support/manifest.ts';
 import { listDowngrades } from '../../../scripts/support/nestjs-packages.ts';
 import { VERSIONS } from '../../versions.mjs';
 
@@ -6,12 +6,12 @@ const { packages } = VERSIONS['nestjs-11'];
 
 describe('the packages of test:nestjs-11', () => {
   it('have a version for every NestJS package of the repository', () => {
-    const manifest = JSON.parse(readFileSync('package.json', 'utf8')) as { devDependencies: object };
+    const manifest = readManifest('.');
     expect(listDowngrades(manifest, packages)).toContainEqual({ name: '@nestjs/core', argument: '@nestjs/core@11' });
   });
 
   it('include the other packages that an older NestJS needs', () => {
-    const manifest = JSON.parse(readFileSync('package.json', 'utf8')) as { devDependencies: object };
+    const manifest = readManifest('.');
     const downgrades = listDowngrades(manifest, VERSIONS['nestjs-10'].packages);
     expect(downgrades).toContainEqual({ name: 'nats', argument: 'nats@2' });
   });

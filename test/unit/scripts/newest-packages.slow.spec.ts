@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs';
+import { readManifest } from '../../../scripts/support/manifest.ts';
 import { listUpgrades, UPGRADED_FOLDERS } from '../../../scripts/support/newest-packages.ts';
 
 const listArguments = (folder: string) =>
-  listUpgrades(folder, JSON.parse(readFileSync(`${folder}/package.json`, 'utf8'))).map(({ argument }) => argument);
+  listUpgrades(folder, readManifest(folder)).flatMap(({ argument }) => argument ?? []);
 
 describe('the packages of test:newest', () => {
   it('include the latest version of every database client in the manual', () => {

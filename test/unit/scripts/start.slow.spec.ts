@@ -1,6 +1,26 @@
+import { readFileSync } from 'node:fs';
 import { checkNodeVersion } from '../../../scripts/support/node-version.mjs';
 import { innerEnvironment } from '../../../scripts/support/install.ts';
 import { runNode } from '../../support/processes/run-node.js';
+
+/** Imitates an older Node, which has another version number and does not run TypeScript. */
+const OLDER_NODE = [
+  '--no-strip-types',
+  '--import',
+  'data:text/javascript,Object.defineProperty(process.versions, "node", { value: "20.19.0" })',
+];
+
+it('the first program of every npm script refuses an older Node', async () => {
+  const { scripts } = JSON.parse(readFileSync('package.json', 'utf8')) as { scripts: Record<string, string> };
+  const programs = new Set(Object.values(scripts).map((command) => command.split(' ')[1]!));
+  for (const program of programs) {
+    expect({ program, ...(await runNode([...OLDER_NODE, program])) }).toEqual({
+      program,
+      code: 2,
+      output: 'nestjs-locked needs Node 26 or newer; this is Node 20.19.0.\n',
+    });
+  }
+});
 
 describe('npm start', () => {
   it('explains in one line that npm consumed an option because `--` was missing', async () => {

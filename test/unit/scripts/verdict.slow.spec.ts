@@ -1,7 +1,17 @@
+import type { SpecResult } from '../../../scripts/support/jest-run.ts';
 import { failure, evaluateRun, verdict } from '../../../scripts/support/verdict.ts';
 
 const evaluate = (runs: Parameters<typeof evaluateRun>[0][], options = {}) =>
   verdict(runs.map((jestRun) => evaluateRun(jestRun, options)));
+
+const SPEC: SpecResult = {
+  name: 'a.spec.ts',
+  status: 'passed',
+  message: '',
+  startTime: 0,
+  endTime: 0,
+  assertionResults: [],
+};
 
 const results = (counts: Record<string, number>) => ({
   numPassedTests: 0,
@@ -10,7 +20,9 @@ const results = (counts: Record<string, number>) => ({
   numPendingTests: 0,
   numTodoTests: 0,
   ...counts,
-  testResults: [{ assertionResults: [{ status: 'pending', fullName: 'a skipped test' }] }],
+  testResults: [
+    { ...SPEC, assertionResults: [{ status: 'pending', fullName: 'a skipped test', failureMessages: [] }] },
+  ],
 });
 
 const run = (code: number, counts: Record<string, number>) => ({ code, results: results(counts) });
@@ -60,8 +72,8 @@ describe('the verdict of npm test', () => {
 
   it('repeats the failures before the total', () => {
     const testResults = [
-      { name: 'green.spec.ts', status: 'passed', message: '' },
-      { name: 'red.spec.ts', status: 'failed', message: '● a test\nExpected: 4' },
+      { ...SPEC, name: 'green.spec.ts', status: 'passed', message: '' },
+      { ...SPEC, name: 'red.spec.ts', status: 'failed', message: '● a test\nExpected: 4' },
     ];
     const { lines } = evaluate([{ code: 1, results: { ...results({ numFailedTests: 1 }), testResults } }]);
     expect(lines).toEqual(['✗ red.spec.ts', '● a test', 'Expected: 4', NO_RETRIES, '0 passed, 1 failed']);

@@ -24,7 +24,7 @@ describe('the versions of a run', () => {
   it('omit from "all" only those that test:all can run separately', () => {
     const omitted = VERSION_NAMES.filter((name) => !selectVersions('all').includes(name));
     expect(omitted).toContain('nestjs-11');
-    expect(omitted.filter((name) => !VERSIONS[name]?.specs)).toEqual([]);
+    expect(omitted.filter((name) => !VERSIONS[name].specs)).toEqual([]);
     expect(selectVersions('all')).toContain('mikro-orm-7');
   });
 
@@ -53,12 +53,12 @@ describe('the specs of a version', () => {
     ['mikro-orm-7', /\blistClients[()]/],
     ['nestjs-11', /\bIS_BEFORE_NESTJS_12\b/],
     ['nestjs-10', /\/nestjs-version\.js/],
-  ])('include, for %s, each that contains %s', (name, pattern) => {
+  ] as const)('include, for %s, each that contains %s', (name, pattern) => {
     const dependent = listSpecs(['.']).filter((spec) => pattern.test(readFileSync(spec, 'utf8')));
     expect(dependent).not.toEqual([]);
     // The specs with brokers are slow, so they can have a job of their own.
     const workflow = readFileSync('.github/workflows/ci.yml', 'utf8');
     const inOwnJob = workflow.match(new RegExp(`(?<=--with ${name}\\S* )test/\\S+`, 'g')) ?? [];
-    expect(listSpecs([...(VERSIONS[name]?.specs ?? []), ...inOwnJob])).toEqual(expect.arrayContaining(dependent));
+    expect(listSpecs([...(VERSIONS[name].specs ?? []), ...inOwnJob])).toEqual(expect.arrayContaining(dependent));
   });
 });
