@@ -68,7 +68,7 @@ describe('the Jest runs of a command', () => {
 
   it("keep the serial specs of a version apart, and need only the projects of that version's specs", () => {
     expect(plan('--only mikro-orm-7.1')).toEqual(['clients/mikro-orm/branches in slow']);
-    expect(plan('--only nestjs-11')[1]).toMatch(/ --maxWorkers=1 in mongodb extras$/);
+    expect(plan('--only nestjs-11')[1]).toMatch(/ --maxWorkers=1 in mongodb cassandra extras$/);
     expect(() => plan('--faults --only mikro-orm-7.1')).toThrow('test:faults has no specs of mikro-orm-7.1');
   });
 
