@@ -9,7 +9,7 @@ function openTerminal(): number | undefined {
   }
 }
 
-/** Prints a line from the `prepare` hook. npm hides the output of a git dependency's hook, so this prefers the terminal. */
+/** Prints a line from a hook of npm. npm hides the output of a git dependency's hook, so this prefers the terminal. */
 export function printFromHook(message: string): void {
   const isSilent = process.env.npm_config_loglevel === 'silent';
   const terminal = isSilent ? undefined : openTerminal();

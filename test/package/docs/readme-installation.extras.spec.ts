@@ -37,7 +37,7 @@ beforeAll(async () => {
 });
 afterAll(() => rm(folder, { recursive: true, force: true }), 120_000);
 
-it('installs a built package into a project next to a fresh clone', async () => {
+it('installs a built package into a project next to a fresh clone, without a warning', async () => {
   const readme = await readFile('README.md', 'utf8');
   const [packCommand] = /^npm .*npm pack.*$/m.exec(readme)!;
   const [inProject] = /^# In your project[^`]*/m.exec(readme)!;
@@ -46,7 +46,8 @@ it('installs a built package into a project next to a fresh clone', async () => 
   await createNestProject(project);
 
   await runShell(packCommand, clone);
-  await runShell(inProject, project);
+  const output = await runShell(`exec 2>&1\n${inProject}`, project);
 
+  expect(output).not.toContain('npm warn');
   expect(await runShell('node main.js', project)).toBe('function,function,function,function');
 }, 900_000);
