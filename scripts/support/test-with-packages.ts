@@ -6,7 +6,7 @@ import { type Manifest, readLockFile, readManifest } from './manifest.ts';
 import { npm, run } from './run.ts';
 import { stage } from './stage.ts';
 import { readTestOptions } from './test-options.ts';
-import { copyWorkingTree } from './working-tree.ts';
+import { copyInstallation, copyWorkingTree } from './working-tree.ts';
 
 export interface Replacement {
   readonly name: string;
@@ -56,9 +56,10 @@ export async function testWithPackages({
   env = {},
 }: CopyOptions): Promise<number> {
   const { command } = readTestOptions(args);
-  const copy = mkdtempSync(join(tmpdir(), `nestjs-locked-${name}-`));
+  const copy = mkdtempSync(join(process.env.LOCKED_COPIES ?? tmpdir(), `nestjs-locked-${name}-`));
   console.log(`Working in ${copy}, which is removed if all specs pass.`);
   await copyWorkingTree(copy);
+  copyInstallation(copy);
   for (const folder of folders) {
     const replacements = listReplacements(folder, readManifest(join(copy, folder)));
     await stage(`packages of ${join(folder, 'package.json')}`, () => replacePackages(join(copy, folder), replacements));
