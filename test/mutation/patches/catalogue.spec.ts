@@ -34,7 +34,7 @@ function readSpec(spec: string): string[] {
 function runsInCi(spec: string): boolean {
   if (!listProjects('test:extras').includes(findProject(spec))) return true;
   const [name = ''] = basename(spec).split('.');
-  return new RegExp(`--project ${findProject(spec)} .*\\b${name} `).test(readFileSync('.ci/run', 'utf8'));
+  return new RegExp(`^${findProject(spec)}_specs=.*[{,]${name}[,}]`, 'm').test(readFileSync('.ci/run', 'utf8'));
 }
 
 describe('the catalogue of mutants', () => {
