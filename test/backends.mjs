@@ -6,9 +6,6 @@
  * @property {string[]} args the arguments with which Jest selects them
  */
 
-/** What these runs select of test/versions.mjs. The other clients and brokers are large, and no spec here uses them. */
-export const BACKEND_VERSIONS = 'better-sqlite3';
-
 /** These folders test features that are built on a lock, and not the backend itself. */
 const FEATURE_FOLDERS = 'test/faults/(fencing|lost-lease|messages|samples|fleet)/';
 

@@ -138,8 +138,6 @@ export const VERSIONS = {
   'typeorm-0.3': { title: 'TypeORM 0.3', tag: 'tools' },
   /** `mariadb` with Knex and Sequelize, postgres.js with Kysely, and an unsafe version of Kysely. */
   'other-drivers': { title: 'the other drivers of the clients', needs: ['tools/clients'] },
-  /** The npm scripts provide it, but `npx jest` does not. */
-  'better-sqlite3': { title: 'better-sqlite3' },
 
   postgres: { title: 'the clients on PostgreSQL', group: 'database', isDefault: true },
   mariadb: { title: 'the clients on MariaDB', group: 'database', isDefault: true },

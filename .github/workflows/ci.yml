@@ -63,7 +63,7 @@ jobs:
           - --extras --project mongodb --only mongodb-8
           - --only mikro-orm-7 --with postgres,mariadb,mysql
           - --only mikro-orm-7.1 --with postgres
-          - --slow --with prisma-7,prisma-6,other-drivers,better-sqlite3,postgres,mariadb,mysql
+          - --slow --with prisma-7,prisma-6,other-drivers,postgres,mariadb,mysql
           - --faults --project faults --with prisma-7,prisma-6,other-drivers,postgres,mariadb,mysql /fencing/ /lost-lease/
           - --faults --project faults --with kafka,rabbitmq-4 /messages/
           - --extras --project prisma --with mysql

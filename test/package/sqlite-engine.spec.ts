@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { runNode } from '../support/processes/run-node.js';
-import { HAS_BETTER_SQLITE3 } from '../support/clients/sqlite-engines.js';
 
 const HIDE_PACKAGES = pathToFileURL(resolve('test/support/processes/hide-packages.mjs')).href;
 
@@ -40,14 +39,10 @@ describe('the choice of the SQLite driver in an application without TypeORM', ()
     return { code, output: output.trim() };
   };
 
-  const WITH_BETTER_SQLITE3 = [
+  it.each([
     ['prefers better-sqlite3 if it is installed', '', /^better-sqlite3$/],
     ['uses better-sqlite3 without libsql', 'libsql', /^better-sqlite3$/],
-  ] as const;
-
-  it.each([
-    ...(HAS_BETTER_SQLITE3 ? WITH_BETTER_SQLITE3 : []),
-    ['falls back to libsql without better-sqlite3', 'better-sqlite3', /^@libsql$/] as const,
+    ['falls back to libsql without better-sqlite3', 'better-sqlite3', /^@libsql$/],
   ])(
     '%s',
     async (_title, hidden, expected) => {

@@ -1,7 +1,6 @@
 import { LockFile } from '../../support/fixtures/sqlite-lock-file.js';
 import { COUNTER_SCRIPT, runCounterProcesses, expectNoStarvation } from '../../support/processes/counter-processes.js';
 import { timeoutForRounds, rounds, firstInQuickRun } from '../../support/rounds.js';
-import { HAS_BETTER_SQLITE3 } from '../../support/clients/sqlite-engines.js';
 
 const PROCESSES = [COUNTER_SCRIPT, COUNTER_SCRIPT, COUNTER_SCRIPT, COUNTER_SCRIPT];
 
@@ -19,7 +18,7 @@ describe('sqlite, used by several processes', () => {
     ['better-sqlite3', ['sqlite']],
     ['libsql', ['libsql']],
   ] as const;
-  it.each(HAS_BETTER_SQLITE3 ? firstInQuickRun(DRIVERS) : DRIVERS.slice(-1))(
+  it.each(firstInQuickRun(DRIVERS))(
     'loses no increment of a counter that only the lock protects, starves no process, and lets each exit: %s',
     async (_drivers, schemes) => {
       const urls = schemes.map((scheme) => `${scheme}:${file.path}`);

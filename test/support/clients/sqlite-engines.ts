@@ -1,5 +1,4 @@
-import { createRequire } from 'node:module';
-import type BetterSqlite3 from 'better-sqlite3';
+import BetterSqlite3 from 'better-sqlite3';
 import Libsql from 'libsql';
 import { createDriverEngine } from '../../../lib/backends/sql/sqlite/engines/driver.engine.js';
 import { nodeSqlite } from '../../../lib/backends/sql/sqlite/engines/node-sqlite.engine.js';
@@ -8,24 +7,17 @@ import type { SqliteEngine } from '../../../lib/backends/sql/sqlite/engines/sqli
 export type SqliteDriverName = 'better-sqlite3' | 'libsql';
 export type SqliteEngineName = SqliteDriverName | 'node:sqlite';
 
-const require = createRequire(import.meta.url);
-
-/** `npm run test:all` and `--with better-sqlite3` provide better-sqlite3, through NODE_PATH. */
-export const HAS_BETTER_SQLITE3 = isInstalled('better-sqlite3');
-
-export const SQLITE_DRIVER_NAMES: readonly SqliteDriverName[] = HAS_BETTER_SQLITE3
-  ? ['better-sqlite3', 'libsql']
-  : ['libsql'];
+export const SQLITE_DRIVER_NAMES: readonly SqliteDriverName[] = ['better-sqlite3', 'libsql'];
 
 /** The driver that the library itself selects. A process must open each file with one driver only. */
-export const DEFAULT_SQLITE_DRIVER: SqliteDriverName = HAS_BETTER_SQLITE3 ? 'better-sqlite3' : 'libsql';
+export const DEFAULT_SQLITE_DRIVER: SqliteDriverName = 'better-sqlite3';
 
 /**
  * The value for TypeORM's `driver` option. libsql implements every part of better-sqlite3's interface that the tests
  * use.
  */
 export function sqliteDriver(name: SqliteDriverName = DEFAULT_SQLITE_DRIVER): typeof BetterSqlite3 {
-  return (name === 'libsql' ? Libsql : require(name)) as typeof BetterSqlite3;
+  return (name === 'libsql' ? Libsql : BetterSqlite3) as typeof BetterSqlite3;
 }
 
 export const SQLITE_ENGINES: readonly SqliteEngineName[] = [...SQLITE_DRIVER_NAMES, 'node:sqlite'];
@@ -34,13 +26,4 @@ export function sqliteEngine(name: SqliteEngineName): SqliteEngine {
   const engine = name === 'node:sqlite' ? nodeSqlite() : createDriverEngine(sqliteDriver(name));
   if (engine === undefined) throw new Error(`${name} is not available in this Node version.`);
   return engine;
-}
-
-function isInstalled(name: string): boolean {
-  try {
-    require.resolve(name);
-    return true;
-  } catch {
-    return false;
-  }
 }

@@ -3,7 +3,6 @@ import { readFileSync } from 'node:fs';
 import { cp, mkdir, mkdtemp, realpath, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { HAS_BETTER_SQLITE3 } from '../clients/sqlite-engines.js';
 
 /** A value in the `exports` of package.json, without or with conditions. */
 type ExportTarget = { readonly types: string } | { readonly default: { readonly types: string } };
@@ -28,12 +27,6 @@ export class Project {
     const project = new Project(await mkdtemp(join(await realpath('node_modules'), '.nestjs-locked-project-')));
     await mkdir(join(project.folder, 'node_modules'));
     await writeFile(join(project.folder, 'package.json'), '{ "type": "module" }');
-    if (!HAS_BETTER_SQLITE3) {
-      // The program of the release loads better-sqlite3 through TypeORM, which also searches the working directory.
-      const alias = join(project.folder, 'node_modules/better-sqlite3');
-      await mkdir(alias);
-      await writeFile(join(alias, 'index.js'), "module.exports = require('libsql');\n");
-    }
     return project;
   }
 

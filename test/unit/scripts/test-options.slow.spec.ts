@@ -15,7 +15,7 @@ describe('the arguments of npm test', () => {
     ['--all --project=timing', { command: 'test:all', project: 'timing', jestArgs: [] }],
     ['test/unit -t x', { selectsSpecs: true, filtersByName: true, jestArgs: ['test/unit', '-t', 'x'] }],
     ['--all', { command: 'test:all', selection: 'all', jestArgs: [] }],
-    ['--all --backend sqlite', { selection: 'better-sqlite3' }],
+    ['--all --backend sqlite', { selection: '' }],
     ['--all --with prisma-6', { selection: 'prisma-6', selectsSpecs: false }],
     ['--only mikro-orm-7 --with postgres', { selection: 'mikro-orm-7,postgres', filtersByName: true }],
     ['--only nestjs-11 http', { selection: 'nestjs-11', jestArgs: ['http'] }],

@@ -2,29 +2,22 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import Database from 'libsql';
-import { Column, DataSource, Entity, PrimaryColumn, type Repository } from 'typeorm';
+import Database from 'better-sqlite3';
+import { DataSource, type Repository } from 'typeorm';
 import { createDataSourceOptions } from '../../sample-app/src/database/data-source.js';
 import { Stock } from '../../sample-app/src/stock/stock.entity.js';
 
-@Entity()
-class Note {
-  @PrimaryColumn('integer') id!: number;
-  @Column('text', { nullable: true }) text!: string | null;
-  @Column('blob', { nullable: true }) image!: Buffer | null;
-}
-
-describe("the sample's SQLite driver", () => {
+describe("the sample's SQLite data source", () => {
   let folder: string;
   let source: DataSource;
   let other: Database.Database;
 
   beforeEach(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'libsql-driver-'));
+    folder = await mkdtemp(join(tmpdir(), 'sqlite-data-source-'));
     const file = join(folder, 'shop.db');
     other = new Database(file);
     other.exec(`CREATE TABLE shop_stock (sku PRIMARY KEY, remaining); INSERT INTO shop_stock VALUES ('lamp', 100)`);
-    source = new DataSource({ ...createDataSourceOptions(`sqlite:${file}`), entities: [Stock, Note] });
+    source = new DataSource({ ...createDataSourceOptions(`sqlite:${file}`), entities: [Stock] });
   });
 
   afterEach(async () => {
@@ -65,39 +58,6 @@ describe("the sample's SQLite driver", () => {
       await stock.save({ sku: 'chair', remaining: 2 });
       expect(readCommitted()).toEqual(['chair', 2, 'lamp', 100]);
     });
-  });
-
-  it('commits later writes after a constraint violation', async () => {
-    const stock = (await source.initialize()).getRepository(Stock);
-    await expect(stock.insert({ sku: 'lamp', remaining: 1 })).rejects.toThrow('UNIQUE');
-    await stock.insert({ sku: 'chair', remaining: 1 });
-
-    expect(readCommitted()).toEqual(['chair', 1, 'lamp', 100]);
-  });
-
-  it.each([
-    ['null', null],
-    ['a Buffer', Buffer.from('lamp')],
-    ['an empty Buffer', Buffer.alloc(0)],
-    ['text', 'lamp'],
-    ['a number', 7],
-  ])('writes and reads %s as a lone parameter', async (_, value) => {
-    await source.initialize();
-    await source.query('UPDATE shop_stock SET remaining = ?', [value]);
-    const rows = await source.query<{ remaining: unknown }[]>('SELECT * FROM shop_stock WHERE remaining IS ?', [value]);
-    rows.push(...(await source.query<typeof rows>('UPDATE shop_stock SET remaining = ? RETURNING remaining', [value])));
-
-    expect(rows.map(({ remaining }) => remaining)).toEqual([value, value]);
-  });
-
-  it('stores null and a Buffer in an entity', async () => {
-    other.exec('CREATE TABLE note (id INTEGER PRIMARY KEY, text TEXT, image BLOB)');
-    const notes = (await source.initialize()).getRepository(Note);
-    await notes.insert({ id: 1, text: 'old', image: null });
-    await notes.update(1, { text: null });
-    await notes.update(1, { image: Buffer.from('image') });
-
-    expect(await notes.find()).toEqual([{ id: 1, text: null, image: Buffer.from('image') }]);
   });
 
   it('flushes each commit to disk', async () => {
