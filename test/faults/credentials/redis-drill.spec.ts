@@ -1,5 +1,5 @@
 import * as ioredis from 'ioredis';
-import * as ioredis6 from 'ioredis-6';
+import * as ioredis5 from 'ioredis-5';
 import type { Ioredis } from '../../../lib/backends/redis/client/client.source.js';
 import { redisQuorum } from '../../../lib/backends/redis/index.js';
 import { firstInQuickRun } from '../../support/rounds.js';
@@ -10,8 +10,8 @@ import { RedisAccount } from './redis.account.js';
 import { describeRedisDrills } from './redis.drills.js';
 
 const DRIVERS = [
-  ['ioredis 5', ioredis],
-  ['ioredis 6', ioredis6 as unknown as Ioredis],
+  ['ioredis 5', ioredis5 as unknown as Ioredis],
+  ['ioredis 6', ioredis],
 ] as const;
 
 for (const [title, driver] of firstInQuickRun(DRIVERS)) describeRedisDrills(title, () => driver);

@@ -1,5 +1,5 @@
-import * as ioredis5 from 'ioredis';
-import * as ioredis6 from 'ioredis-6';
+import * as ioredis from 'ioredis';
+import * as ioredis5 from 'ioredis-5';
 import type { Ioredis } from '../../../lib/backends/redis/client/client.source.js';
 import type { RedisTarget } from '../../../lib/backends/redis/index.js';
 import { openRedis } from '../../../lib/backends/redis/redis.options.js';
@@ -32,8 +32,8 @@ describe('redis: the first Sentinel accepts connections but never answers', () =
   }
 
   describe.each([
-    ['ioredis 5', ioredis5],
-    ['ioredis 6', ioredis6 as unknown as Ioredis],
+    ['ioredis 5', ioredis5 as unknown as Ioredis],
+    ['ioredis 6', ioredis],
   ])('%s', (_name, driver) => {
     it.each(['url', 'connection'])('asks the next Sentinel, with `%s`', async (option) => {
       const locks = new Locker(openRedis(getTarget(option), driver));

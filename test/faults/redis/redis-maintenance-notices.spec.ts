@@ -1,7 +1,6 @@
 // Imitates Redis Cloud with two proxies for one real server: the configured endpoint, and the node that a notice names.
 
-import * as ioredis6 from 'ioredis-6';
-import type { Ioredis } from '../../../lib/backends/redis/client/client.source.js';
+import * as ioredis from 'ioredis';
 import { openRedis, type RedisLockOptions } from '../../../lib/backends/redis/redis.options.js';
 import { Locker } from '../../../lib/core/index.js';
 import { latency } from '../../support/proxy/latency.toxic.js';
@@ -13,7 +12,7 @@ let cluster: RedisCluster;
 let endpoint: TcpProxy;
 let newNode: TcpProxy;
 let locker: Locker;
-let client: ioredis6.Redis | undefined;
+let client: ioredis.Redis | undefined;
 
 beforeAll(async () => {
   cluster = await RedisCluster.start(1);
@@ -42,7 +41,7 @@ function getAddress(): { host: string; port: number } {
 }
 
 function open(options: object): void {
-  locker = new Locker(openRedis(options as RedisLockOptions, ioredis6 as unknown as Ioredis));
+  locker = new Locker(openRedis(options as RedisLockOptions, ioredis));
 }
 
 /** Sends a notice with the reply to a grant. If the client follows it, the release waits until the client has moved. */
@@ -60,7 +59,7 @@ it.each<[string, () => object]>([
   [
     'a `client` that disables the notices',
     () => {
-      client = new ioredis6.Redis(endpoint.url, { maintNotifications: 'disabled' });
+      client = new ioredis.Redis(endpoint.url, { maintNotifications: 'disabled' });
       // The test resets its connection.
       client.on('error', () => undefined);
       return { client };

@@ -1,7 +1,7 @@
 // Imitates Amazon ElastiCache: a real server refuses the login, and a proxy gives that reply the service's wording.
 
-import * as ioredis5 from 'ioredis';
-import * as ioredis6 from 'ioredis-6';
+import * as ioredis from 'ioredis';
+import * as ioredis5 from 'ioredis-5';
 import type { Ioredis } from '../../../lib/backends/redis/client/client.source.js';
 import { openRedis } from '../../../lib/backends/redis/redis.options.js';
 import { Locker } from '../../../lib/core/index.js';
@@ -33,10 +33,10 @@ async function switchLogins(state: 'on' | 'off'): Promise<void> {
 }
 
 describe.each<[string, string, Ioredis]>([
-  ['ioredis 5', 'redis', ioredis5],
-  ['ioredis 5', 'redis+cluster', ioredis5],
-  ['ioredis 6', 'redis', ioredis6 as unknown as Ioredis],
-  ['ioredis 6', 'redis+cluster', ioredis6 as unknown as Ioredis],
+  ['ioredis 5', 'redis', ioredis5 as unknown as Ioredis],
+  ['ioredis 5', 'redis+cluster', ioredis5 as unknown as Ioredis],
+  ['ioredis 6', 'redis', ioredis],
+  ['ioredis 6', 'redis+cluster', ioredis],
 ])('with %s and %s://', (_name, scheme, driver) => {
   it.each([
     'ERR service is not available',

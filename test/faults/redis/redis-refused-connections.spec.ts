@@ -1,8 +1,8 @@
 /* A server that accepts a connection, and then closes it, must not be taken for a proxy or for a mistake with TLS. */
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
-import * as ioredis5 from 'ioredis';
-import * as ioredis6 from 'ioredis-6';
+import * as ioredis from 'ioredis';
+import * as ioredis5 from 'ioredis-5';
 import type { Ioredis } from '../../../lib/backends/redis/client/client.source.js';
 import { openRedis } from '../../../lib/backends/redis/redis.options.js';
 import { type LockBackend, Locker } from '../../../lib/core/index.js';
@@ -13,7 +13,7 @@ import { type RedisServer, startRedis } from '../../support/servers/redis-server
 
 let authority: CertificateAuthority;
 let server: RedisServer;
-let onlyClient: ioredis5.Redis;
+let onlyClient: ioredis.Redis;
 let url: string;
 let tlsUrl: string;
 
@@ -24,7 +24,7 @@ beforeAll(async () => {
   const tls = { 'tls-port': String(tlsPort), 'tls-cert-file': cert, 'tls-key-file': key, 'tls-auth-clients': 'no' };
   server = await startRedis({ config: tls });
 
-  onlyClient = new ioredis5.Redis(server.adminUrl);
+  onlyClient = new ioredis.Redis(server.adminUrl);
   await onlyClient.config('SET', 'requirepass', '');
   await onlyClient.config('SET', 'maxclients', '1');
 
@@ -52,8 +52,8 @@ async function expectOutage(backend: LockBackend, message: RegExp): Promise<void
 }
 
 const DRIVERS: [string, Ioredis][] = [
-  ['ioredis 5', ioredis5],
-  ['ioredis 6', ioredis6 as unknown as Ioredis],
+  ['ioredis 5', ioredis5 as unknown as Ioredis],
+  ['ioredis 6', ioredis],
 ];
 
 describe.each(firstInQuickRun(DRIVERS))('%s', (_name, driver) => {

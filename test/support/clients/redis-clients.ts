@@ -1,8 +1,8 @@
 import { Redis } from 'ioredis';
-import { Redis as Redis6 } from 'ioredis-6';
+import { Redis as Redis5 } from 'ioredis-5';
 import { createClient } from 'redis';
 import { createClient as createClient4 } from 'redis-4';
-import { createClient as createClient6 } from 'redis-6';
+import { createClient as createClient5 } from 'redis-5';
 
 /** The members that ioredis and node-redis have in common. */
 export interface ApplicationClient {
@@ -17,11 +17,11 @@ export interface ApplicationClient {
 type CreateClient = (url: string) => { on(event: 'error', listener: () => void): unknown };
 
 const DRIVERS: Readonly<Record<string, CreateClient>> = {
-  'ioredis 5': (url) => new Redis(url, { lazyConnect: true }),
-  'ioredis 6': (url) => new Redis6(url, { lazyConnect: true }),
+  'ioredis 5': (url) => new Redis5(url, { lazyConnect: true }),
+  'ioredis 6': (url) => new Redis(url, { lazyConnect: true }),
   'node-redis 4': (url) => createClient4({ url }),
-  'node-redis 5': (url) => createClient({ url }),
-  'node-redis 6': (url) => createClient6({ url }),
+  'node-redis 5': (url) => createClient5({ url }),
+  'node-redis 6': (url) => createClient({ url }),
 };
 
 export const REDIS_DRIVERS = Object.keys(DRIVERS);

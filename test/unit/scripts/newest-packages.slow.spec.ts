@@ -14,7 +14,7 @@ describe('the packages of test:newest', () => {
     expect(UPGRADED_FOLDERS.flatMap(listArguments)).toEqual(expect.arrayContaining(clients));
   });
 
-  it.each(['@nestjs/core@latest', '@mikro-orm/core@6', 'ioredis@5', 'ioredis-6@npm:ioredis@latest'])(
+  it.each(['@nestjs/core@latest', '@mikro-orm/core@latest', 'ioredis@latest'])(
     'include %s',
     (argument) => expect(listArguments('.')).toContain(argument),
   );

@@ -22,7 +22,7 @@ async function startClosingServer(fixture: SentinelFixture): Promise<{ host: str
 /** Runs a process on each driver. It must warn with these reasons, print nothing else, and exit at once. */
 async function expectOnlyWarning(options: object, reasons: readonly string[]): Promise<void> {
   const connection = JSON.stringify((options as { connection: object }).connection);
-  const results = await Promise.all(['ioredis', 'ioredis-6'].map((driver) => runNode([CHILD, driver, connection])));
+  const results = await Promise.all(['ioredis', 'ioredis-5'].map((driver) => runNode([CHILD, driver, connection])));
   for (const result of results) {
     expect(result).toEqual({ code: 0, output: expect.stringMatching(/^\{.*\}\n$/) });
     const { warnings, exit } = JSON.parse(result.output) as { warnings: string[]; exit: Period };

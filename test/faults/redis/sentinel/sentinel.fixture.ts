@@ -1,5 +1,5 @@
-import * as ioredis5 from 'ioredis';
-import * as ioredis6 from 'ioredis-6';
+import * as ioredis from 'ioredis';
+import * as ioredis5 from 'ioredis-5';
 import type { Ioredis } from '../../../../lib/backends/redis/client/client.source.js';
 import { openRedis, type RedisLockOptions } from '../../../../lib/backends/redis/redis.options.js';
 import { type LockBackend, Locker } from '../../../../lib/core/index.js';
@@ -10,8 +10,8 @@ import { SentinelServer } from '../../../support/servers/sentinel-server.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
 
 export const DRIVERS = [
-  ['ioredis 5', ioredis5],
-  ['ioredis 6', ioredis6 as unknown as typeof ioredis5],
+  ['ioredis 5', ioredis5 as unknown as Ioredis],
+  ['ioredis 6', ioredis],
 ] as const;
 
 interface Address {
@@ -50,13 +50,13 @@ export class SentinelFixture {
   }
 
   /** Returns the options of a backend that is given these Sentinels. */
-  through(sentinels: readonly Address[], options: ioredis5.RedisOptions = {}): RedisLockOptions {
+  through(sentinels: readonly Address[], options: ioredis.RedisOptions = {}): RedisLockOptions {
     const addresses = sentinels.map(({ host, port }) => ({ host, port }));
     return { connection: { ...LOCKER, name: this.deployment.masterName, sentinels: addresses, ...options } };
   }
 
   /** Creates a client as an application would, with the defaults of ioredis. */
-  createClient(): ioredis5.Redis {
+  createClient(): ioredis.Redis {
     const sentinels = this.sentinels.map(({ host, port }) => ({ host, port }));
     const client = new this.driver.Redis({ ...LOCKER, name: this.deployment.masterName, sentinels });
     // The driver reports an error whenever it starts again with the first Sentinel.

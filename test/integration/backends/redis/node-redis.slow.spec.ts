@@ -1,6 +1,6 @@
-import { createClient as createClient5 } from 'redis';
+import { createClient as createClient6 } from 'redis';
 import { createClient as createClient4 } from 'redis-4';
-import { createClient as createClient6 } from 'redis-6';
+import { createClient as createClient5 } from 'redis-5';
 import { redis, redisQuorum } from '../../../../lib/backends/redis/index.js';
 import { type LockBackend, Locker, LockOptionsError } from '../../../../lib/core/index.js';
 import { runNode } from '../../../support/processes/run-node.js';
@@ -12,7 +12,7 @@ beforeAll(async () => {
 }, 120_000);
 afterAll(() => server.stop());
 
-it.each(['redis-4', 'redis', 'redis-6'])(
+it.each(['redis-4', 'redis-5', 'redis'])(
   'the process exits after close() with a client of the package %s',
   async (name) => {
     const result = await runNode(['test/integration/backends/redis/node-redis.child.mjs', name, server.adminUrl]);

@@ -1,4 +1,4 @@
-import * as ioredis6 from 'ioredis-6';
+import * as ioredis5 from 'ioredis-5';
 import { openRedis } from '../../../../lib/backends/redis/redis.options.js';
 import type { Ioredis } from '../../../../lib/backends/redis/client/client.source.js';
 import { describeLockBackend } from '../../../../lib/testing/index.js';
@@ -7,9 +7,9 @@ import { RedisCluster } from '../../../support/servers/redis-cluster.js';
 import { type RedisServer, startRedis } from '../../../support/servers/redis-server.js';
 import { thirdInQuickRun } from '../../../support/rounds.js';
 
-const driver = ioredis6 as unknown as Ioredis;
+const driver = ioredis5 as unknown as Ioredis;
 
-describe('ioredis 6', () => {
+describe('ioredis 5', () => {
   let server: RedisServer;
   let cluster: RedisCluster;
   beforeAll(async () => {
@@ -17,7 +17,7 @@ describe('ioredis 6', () => {
   }, 300_000);
   afterAll(() => Promise.all([server.stop(), cluster.stop()]));
 
-  describeLockBackend('redis, minimal privileges, ioredis 6', async () => {
+  describeLockBackend('redis, minimal privileges, ioredis 5', async () => {
     await server.administer((admin) => admin.flushall());
     return {
       open: () => openRedis({ url: server.url }, driver),
@@ -27,7 +27,7 @@ describe('ioredis 6', () => {
   });
 
   describeLockBackend(
-    'redis, three masters, ioredis 6',
+    'redis, three masters, ioredis 5',
     async () => {
       await Promise.all(cluster.nodes.map((node) => node.administer((admin) => admin.flushall())));
       return {
