@@ -125,6 +125,13 @@ export const VERSIONS = {
     specs: ['clients/mikro-orm/branches'],
   },
 
+  'nestjs-cls-6': {
+    title: 'nestjs-cls 6',
+    specs: ['test/integration/fencing/clients/nestjs-cls/'],
+    packages: { 'nestjs-cls': 6, '@nestjs-cls/transactional': 3, '@nestjs-cls/transactional-adapter-mongoose': 1 },
+    keepsOtherPackages: true,
+  },
+
   'mongodb-8': {
     title: 'the MongoDB driver 8',
     specs: ['test/integration/backends/mongodb/', 'test/integration/fencing/clients/mongodb/'],

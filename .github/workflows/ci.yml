@@ -60,6 +60,7 @@ jobs:
           - --all --only nestjs-11
           - --all --with nestjs-11,kafka test/faults/messages/
           - --all --only nestjs-10
+          - --only nestjs-cls-6
           - --extras --project mongodb --only mongodb-8
           - --only mikro-orm-7 --with postgres,mariadb,mysql
           - --only mikro-orm-7.1 --with postgres
