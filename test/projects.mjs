@@ -17,7 +17,7 @@ const BACKENDS = ['redis', ...SQL, 'zookeeper'];
 /** The lock clients of Python and Java. */
 const FOREIGN_CLIENTS = ['redis-py', 'kazoo', 'curator'];
 const PRISMA = ['tools/prisma', 'tools/prisma-6'];
-const CLIENTS = ['mikro-orm-7', 'mikro-orm-7.1', 'prisma-7', 'prisma-6', 'other-drivers', 'mysql'];
+const CLIENTS = ['mikro-orm-6', 'mikro-orm-7.1', 'prisma-7', 'prisma-6', 'other-drivers', 'mysql'];
 
 /**
  * The servers that a spec of `npm test` connects to, by its tag. A URL, a local program or Docker will do. In a full run,

@@ -109,11 +109,11 @@ export const VERSIONS = {
     },
   },
 
-  'mikro-orm-6': { title: 'MikroORM 6', group: 'mikro-orm', isDefault: true },
-  'mikro-orm-7': {
-    title: 'MikroORM 7',
+  'mikro-orm-7': { title: 'MikroORM 7', group: 'mikro-orm', isDefault: true },
+  'mikro-orm-6': {
+    title: 'MikroORM 6',
     group: 'mikro-orm',
-    needs: ['tools/clients'],
+    needs: ['tools/mikro-orm-6'],
     specs: ['test/.*/fencing/.*mikro-orm', ...CLIENT_SPECS],
     // Each test of idle-turns, and one of event-publishers, has all clients.
     tests: 'MikroORM|joined methods that take turns|in the transaction of every client',

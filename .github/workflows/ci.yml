@@ -62,7 +62,7 @@ jobs:
           - --all --only nestjs-10
           - --only nestjs-cls-6
           - --extras --project mongodb --only mongodb-8
-          - --only mikro-orm-7 --with postgres,mariadb,mysql
+          - --only mikro-orm-6 --with postgres,mariadb,mysql
           - --only mikro-orm-7.1 --with postgres
           - --slow --with prisma-7,prisma-6,other-drivers,postgres,mariadb,mysql
           - --faults --project faults --with prisma-7,prisma-6,other-drivers,postgres,mariadb,mysql /fencing/ /lost-lease/

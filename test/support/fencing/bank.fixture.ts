@@ -17,8 +17,8 @@ export const MYSQL_ENGINES: readonly Engine[] = isSelected('mysql')
 
 /** The clients that a run has only if it selects their version. */
 const CLIENT_VERSIONS: Partial<Record<string, VersionName>> = {
-  MikroORM: 'mikro-orm-6',
-  'MikroORM 7': 'mikro-orm-7',
+  MikroORM: 'mikro-orm-7',
+  'MikroORM 6': 'mikro-orm-6',
   Prisma: 'prisma-7',
   'Prisma and nestjs-cls': 'prisma-7',
   'Prisma 6': 'prisma-6',

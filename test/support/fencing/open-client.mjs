@@ -213,7 +213,7 @@ const CLIENTS = {
   'Drizzle and nestjs-cls': (url, size) => openDrizzle(url, size, { usesCls: true }),
   Prisma: openPrisma,
   'Prisma and nestjs-cls': (url, size) => openPrisma(url, size, { usesCls: true }),
-  'MikroORM 7': (url, size) => openMikroOrm(url, size, 'clients'),
+  'MikroORM 6': (url, size) => openMikroOrm(url, size, 'mikro-orm-6'),
   'Prisma 6': (url, size) => openPrisma(url, size, { folder: 'prisma-6' }),
 };
 

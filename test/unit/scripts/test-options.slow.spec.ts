@@ -17,7 +17,7 @@ describe('the arguments of npm test', () => {
     ['--all', { command: 'test:all', selection: 'all', jestArgs: [] }],
     ['--all --backend sqlite', { selection: '' }],
     ['--all --with prisma-6', { selection: 'prisma-6', selectsSpecs: false }],
-    ['--only mikro-orm-7 --with postgres', { selection: 'mikro-orm-7,postgres', filtersByName: true }],
+    ['--only mikro-orm-6 --with postgres', { selection: 'mikro-orm-6,postgres', filtersByName: true }],
     ['--only nestjs-11 http', { selection: 'nestjs-11', jestArgs: ['http'] }],
     ['--coverage', { selection: '', selectsSpecs: false, jestArgs: ['--coverage'] }],
   ])('parses "%s"', (line, options) => {

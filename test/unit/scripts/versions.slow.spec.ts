@@ -5,10 +5,10 @@ import { listTested, selectVersions, VERSION_NAMES, VERSIONS } from '../../../sc
 
 describe('the versions of a run', () => {
   it.each([
-    ['', ['nestjs-12', 'mikro-orm-6', 'postgres', 'mariadb']],
-    ['prisma-6', ['nestjs-12', 'mikro-orm-6', 'prisma-6', 'postgres', 'mariadb']],
-    ['mikro-orm-7,postgres', ['nestjs-12', 'mikro-orm-7', 'postgres']],
-    ['nestjs-11', ['nestjs-11', 'mikro-orm-6', 'postgres', 'mariadb']],
+    ['', ['nestjs-12', 'mikro-orm-7', 'postgres', 'mariadb']],
+    ['prisma-6', ['nestjs-12', 'mikro-orm-7', 'prisma-6', 'postgres', 'mariadb']],
+    ['mikro-orm-6,postgres', ['nestjs-12', 'mikro-orm-6', 'postgres']],
+    ['nestjs-11', ['nestjs-11', 'mikro-orm-7', 'postgres', 'mariadb']],
   ])('for "%s" are %j', (selection, names) => {
     expect(selectVersions(selection)).toEqual(names);
   });
@@ -25,7 +25,7 @@ describe('the versions of a run', () => {
     const omitted = VERSION_NAMES.filter((name) => !selectVersions('all').includes(name));
     expect(omitted).toContain('nestjs-11');
     expect(omitted.filter((name) => !VERSIONS[name].specs)).toEqual([]);
-    expect(selectVersions('all')).toContain('mikro-orm-7');
+    expect(selectVersions('all')).toContain('mikro-orm-6');
   });
 
   it('include those of a tag only if one of its specs has run', () => {
@@ -50,7 +50,7 @@ describe('the specs of a version', () => {
   });
 
   it.each([
-    ['mikro-orm-7', /\blistClients[()]/],
+    ['mikro-orm-6', /\blistClients[()]/],
     ['nestjs-11', /\bIS_BEFORE_NESTJS_12\b/],
     ['nestjs-10', /\/nestjs-version\.js/],
   ] as const)('include, for %s, each that contains %s', (name, pattern) => {

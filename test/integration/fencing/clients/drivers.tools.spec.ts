@@ -60,7 +60,7 @@ describe('the driver `postgres`', () => {
 
 describe('MikroORM 7 on PostgreSQL', () => {
   it.each(['in the method', 'in the fencing check'])('frees a connection that the server closes %s', async (where) => {
-    const result = await runChild('closed-connection', 'MikroORM 7', where, bank.url, bank.adminUrl);
+    const result = await runChild('closed-connection', 'MikroORM', where, bank.url, bank.adminUrl);
     expect(result).toEqual({ code: 0, output: expect.stringMatching(/failed\n(.*\n)*committed\n$/) });
     expect(result.output).not.toContain('LockWarning');
     expect(await bank.balances()).toEqual([100, 0, 100]);

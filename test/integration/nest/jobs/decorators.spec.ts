@@ -1,5 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { CreateRequestContext, MikroORM } from '@mikro-orm/postgresql';
+import { CreateRequestContext } from '@mikro-orm/decorators/legacy';
+import { MikroORM } from '@mikro-orm/postgresql';
 import { Cron, Interval } from '@nestjs/schedule';
 import { Locked, LockService } from 'nestjs-locked';
 import { formatTime, HOUR, SECOND, sleep, useFleet } from './fleet.js';
@@ -43,7 +44,7 @@ describe('a job whose runs take longer than its interval', () => {
   });
 
   it("gets a new EntityManager for each run from MikroORM's @CreateRequestContext()", async () => {
-    const orm = MikroORM.initSync({ dbName: 'unused', connect: false, discovery: { warnWhenNoEntities: false } });
+    const orm = new MikroORM({ dbName: 'unused', discovery: { warnWhenNoEntities: false } });
     const managers = new Set<unknown>();
     class Billing {
       @Interval(SECOND)

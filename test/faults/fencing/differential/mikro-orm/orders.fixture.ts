@@ -129,7 +129,7 @@ function defineEntities({ EntitySchema }: Driver, version: Version) {
 }
 
 /** Connects, and creates empty tables. */
-export async function openOrders(version: Version, options: Options) {
+export async function openOrders(version: Version, options: Omit<Options, 'entities' | 'entitiesTs'>) {
   const driver = await importDriver(version);
   const entities = defineEntities(driver, version);
   const orm = await driver.MikroORM.init({ ...options, entities: Object.values(entities) });

@@ -108,7 +108,7 @@ describe.each(ENGINES)('on %s', (engine) => {
         ['getKysely() with options', { convertValues: false }],
       ])('is refused and stores nothing if it calls %s', async (_, options) => {
         await expectRefusedWrite((tx) => {
-          const kysely = tx.getKysely(options);
+          const kysely = tx.getKysely<{ accounts: { id: number; balance: number } }>(options);
           return () => kysely.updateTable('accounts').set({ balance: 0 }).where('id', '=', 1).execute();
         });
       });

@@ -17,7 +17,8 @@ describe.each(MAJOR_VERSIONS)('with MikroORM %s, the module', (version) => {
     const requests = new AsyncLocalStorage<{ em?: EntityManager }>();
     const orm: MikroORM = await MikroORM.init({
       dbName: 'unused',
-      connect: false,
+      // Later versions connect at their first query.
+      ...(version === '6' && { connect: false }),
       entities: [
         new EntitySchema<{ id: number }>({ name: 'Item', properties: { id: { type: 'number', primary: true } } }),
       ],

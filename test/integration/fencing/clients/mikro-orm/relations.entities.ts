@@ -91,7 +91,7 @@ export function defineEntities({ EntitySchema }: Driver, version: Version) {
       discriminatorValue: 'pet',
     }),
     // Version 7 takes the base class in place of its name.
-    new EntitySchema({ class: Dog, extends: version === '6' ? 'Pet' : (Pet as never), discriminatorValue: 'dog' }),
+    new EntitySchema({ class: Dog, extends: (version === '6' ? 'Pet' : Pet) as never, discriminatorValue: 'dog' }),
   ];
   return { Order, Invoice, Line, Tag, Pet, Dog, schemas: [Order, Invoice, Line, Tag, ...pets] };
 }

@@ -6,7 +6,7 @@ export function describeHooks({ expectCommit, expectRollback }: Fixture): void {
   it('stores a tag that a hook adds to a collection that will be written', async () => {
     await expectCommit(TAGS, [1, 2, 3], async ({ load, subscribe, join }) => {
       const { item, tag2, tag3 } = await load();
-      subscribe({ afterUpdate: () => item.tags.add(tag3) });
+      subscribe({ afterUpdate: () => void item.tags.add(tag3) });
       await join(() => {
         item.stock--;
         item.tags.add(tag2);
