@@ -69,7 +69,7 @@ describe('F28: redis: lost notifications', () => {
   it('serves every waiter within its poll interval if subscriptions are killed repeatedly', async () => {
     let kills = 0;
     const kill = async (): Promise<void> => {
-      kills += Number(await fixture.admin.client('KILL', 'TYPE', 'pubsub'));
+      kills += Number(await fixture.admin.client('KILL', 'TYPE', 'PUBSUB'));
     };
     const killTimer = setInterval(() => void kill(), 20);
     const untilNextKill = (): Promise<void> => {
@@ -88,7 +88,7 @@ describe('F28: redis: lost notifications', () => {
 
   it('polls immediately after resubscribing if the subscription is killed between enqueue and release', async () => {
     const { result: waits, delayMs } = await withSchedulerDelay(() =>
-      serveAll(() => fixture.admin.client('KILL', 'TYPE', 'pubsub')),
+      serveAll(() => fixture.admin.client('KILL', 'TYPE', 'PUBSUB')),
     );
     expect(waits).toHaveLength(WAITERS);
     // Allows for the driver's first reconnect delay. No regular poll is due this early.

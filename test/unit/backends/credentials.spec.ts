@@ -129,7 +129,7 @@ describe('the option `credentials`', () => {
 
   it.each(['connector', 'condition'])('fails the startup on an imitation of ioredis without `%s`', (member) => {
     class Redis extends ioredis.Redis {
-      constructor(options: ioredis.RedisOptions) {
+      constructor(options: object) {
         super(options);
         Object.defineProperty(this, member, { get: () => undefined, set: () => undefined });
       }
@@ -160,7 +160,7 @@ describe("the duplicate of the user's ioredis client", () => {
   ): [ioredis.RedisOptions, ioredis.RedisOptions] {
     const client = new ioredis.Redis(REDIS_URL, { lazyConnect: true, username: 'app', password: 'old' });
     client.duplicate = () => {
-      const copy = new ioredis.Redis(client.options);
+      const copy = new ioredis.Redis({ ...client.options, replyMapping: 'legacy' });
       customize?.(copy.options);
       return copy;
     };

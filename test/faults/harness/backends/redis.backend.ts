@@ -20,8 +20,7 @@ export const redisDefinition: BackendDefinition<RedisFixture> = {
   },
   disruptions: {
     F28: async ({ admin }) => {
-      // ioredis types the reply as OK, but with a filter Redis returns the number of killed connections.
-      return Number(await admin.client('KILL', 'TYPE', 'pubsub'));
+      return Number(await admin.client('KILL', 'TYPE', 'PUBSUB'));
     },
     F45: async ({ admin }) => {
       await admin.config('SET', 'min-replicas-to-write', '1');
@@ -33,7 +32,7 @@ export const redisDefinition: BackendDefinition<RedisFixture> = {
     },
     F51: async ({ admin }) => {
       await admin.config('SET', 'maxclients', '1');
-      await admin.client('KILL', 'TYPE', 'normal', 'SKIPME', 'yes');
+      await admin.call('CLIENT', 'KILL', 'TYPE', 'normal', 'SKIPME', 'yes');
       return () => admin.config('SET', 'maxclients', '1000');
     },
     F52: async ({ admin }) => {

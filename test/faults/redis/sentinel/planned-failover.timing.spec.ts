@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import * as ioredis5 from 'ioredis';
+import * as ioredis from 'ioredis';
 import { redis, redisQuorum } from '../../../../lib/backends/redis/index.js';
 import type { AcquireRequest, Hold } from '../../../../lib/core/index.js';
 import type { DeploymentOptions } from '../../../support/servers/redis-sentinel.js';
@@ -17,7 +17,7 @@ type Test = (fixture: SentinelFixture) => Promise<void>;
 const TIMEOUT_MS = 120_000;
 const HOUR_MS = 3_600_000;
 
-function onDeployment(driver: typeof ioredis5, options: DeploymentOptions, test: Test): Promise<void> {
+function onDeployment(driver: typeof ioredis, options: DeploymentOptions, test: Test): Promise<void> {
   return retryOnStall(() => SentinelFixture.use(driver, options, test));
 }
 
@@ -87,7 +87,7 @@ describe.each(firstInQuickRun(DRIVERS))('SENTINEL FAILOVER on %s', (_name, drive
 });
 
 describe('a failover', () => {
-  const run = (options: DeploymentOptions, test: Test) => (): Promise<void> => onDeployment(ioredis5, options, test);
+  const run = (options: DeploymentOptions, test: Test) => (): Promise<void> => onDeployment(ioredis, options, test);
 
   it(
     'is safe with two replicas and minReplicas, if only the leader is watched',
@@ -184,7 +184,7 @@ describe('a failover that promotes no replica', () => {
   it(
     'holds renewals back, never sends one that has failed, and reconnects after 3 s with the lease intact',
     () =>
-      onDeployment(ioredis5, {}, async (fixture) => {
+      onDeployment(ioredis, {}, async (fixture) => {
         const master = await fixture.deployment.master();
         const backend = redis({ url: fixture.deployment.url });
         const lease = await (await fixture.connectBackend(backend)).acquire('kept');
@@ -213,7 +213,7 @@ describe('a failover that promotes no replica', () => {
   it(
     'ends the pause when the leader gives up',
     () =>
-      onDeployment(ioredis5, {}, async (fixture) => {
+      onDeployment(ioredis, {}, async (fixture) => {
         const locker = await fixture.connect();
         await startStuckFailover(fixture, 500);
         const pausedAt = now();
@@ -238,13 +238,13 @@ function createRequest(key: string): AcquireRequest {
 }
 
 /** A connector that finds the master as ioredis does, but offers only the public methods. */
-function createConnector({ SentinelConnector }: typeof ioredis5): ioredis5.RedisOptions['Connector'] {
-  return function (options: ioredis5.SentinelConnectionOptions) {
+function createConnector({ SentinelConnector }: typeof ioredis): ioredis.RedisOptions['Connector'] {
+  return function (options: ioredis.SentinelConnectionOptions) {
     const connector = new SentinelConnector(options);
     return {
       connect: connector.connect.bind(connector),
       check: connector.check.bind(connector),
       disconnect: connector.disconnect.bind(connector),
     };
-  } as unknown as ioredis5.RedisOptions['Connector'];
+  } as unknown as ioredis.RedisOptions['Connector'];
 }

@@ -10,7 +10,7 @@ import { SentinelServer } from '../../../support/servers/sentinel-server.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
 
 export const DRIVERS = [
-  ['ioredis 5', ioredis5 as unknown as Ioredis],
+  ['ioredis 5', ioredis5 as unknown as typeof ioredis],
   ['ioredis 6', ioredis],
 ] as const;
 

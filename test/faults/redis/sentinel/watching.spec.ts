@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
-import * as ioredis5 from 'ioredis';
+import * as ioredis from 'ioredis';
 import { SentinelServer } from '../../../support/servers/sentinel-server.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
 import { firstInQuickRun } from '../../../support/rounds.js';
@@ -87,7 +87,7 @@ describe.each(firstInQuickRun(DRIVERS))('watching the Sentinels on %s', (_name, 
 
 describe('the list of watched Sentinels', () => {
   const run = (test: (fixture: SentinelFixture) => Promise<void>) => (): Promise<void> =>
-    SentinelFixture.use(ioredis5, {}, test);
+    SentinelFixture.use(ioredis, {}, test);
 
   it(
     'follows natMap, drops a Sentinel that is gone, and adds it when it is back or a new one joins',

@@ -20,6 +20,10 @@ function getOptions(target: RedisTarget, timeoutMs = 2_000): ioredis.RedisOption
 
 const SENTINEL = { sentinels: [{ host: 'a', port: 26379 }], name: 'shop' };
 
+it('reads replies in their RESP2 shape, whatever `connection` says', () => {
+  expect(getOptions({ connection: { host: 'cache', replyMapping: 'resp3' } }).replyMapping).toBe('legacy');
+});
+
 describe('the connections to Sentinels', () => {
   it.each([{ url: 'redis+sentinel://a/shop' }, { connection: SENTINEL }])(
     'time out early enough to ask another Sentinel: %j',
@@ -77,7 +81,7 @@ describe('the TLS server name', () => {
   });
 
   it('is added to a TLS profile of ioredis', () => {
-    const { tls } = getOptions({ connection: { host: 'cache', tls: 'RedisCloudFixed' as never } });
+    const { tls } = getOptions({ connection: { host: 'cache', tls: 'RedisCloudFixed' } });
     expect(tls).toEqual({ ca: expect.stringContaining('CERTIFICATE'), servername: 'cache' });
   });
 });
