@@ -2,6 +2,7 @@ import { CACHE_MANAGER, CacheModule, type CacheModuleOptions } from '@nestjs/cac
 import { Test } from '@nestjs/testing';
 import { createCache } from 'cache-manager';
 import { createCache as createCache6 } from 'cache-manager-6';
+import { createCache as createCache7 } from 'cache-manager-7';
 import { Cacheable, CacheableHooks, createKeyv as createMemory } from 'cacheable';
 import type { Keyv } from 'keyv';
 import type { DeletableCache } from '../../../lib/core/index.js';
@@ -14,7 +15,7 @@ type CacheCase = [name: string, create: (shared: Keyv) => DeletableCache | Promi
 const MINUTE = 60_000;
 const fixture = new CachesFixture();
 
-/** cache-manager works with Keyv 6, but its types name its own copy of Keyv 5. */
+/** cache-manager 6 and 7 work with Keyv 6, but their types name their own copy of Keyv 5. */
 const withStores = (...stores: Keyv[]) => ({ stores: stores as never[] });
 
 async function createNestCache(stores: NonNullable<CacheModuleOptions['stores']>): Promise<DeletableCache> {
@@ -25,7 +26,8 @@ async function createNestCache(stores: NonNullable<CacheModuleOptions['stores']>
 const SINGLE_LAYER: CacheCase[] = [
   ['Keyv', (shared) => shared],
   ['cache-manager 6', (shared) => createCache6(withStores(shared))],
-  ['cache-manager 7', (shared) => createCache(withStores(shared))],
+  ['cache-manager 7', (shared) => createCache7(withStores(shared))],
+  ['cache-manager 8', (shared) => createCache({ stores: [shared] })],
 ];
 const TWO_LAYERS: CacheCase[] = [
   ['cache-manager 6 with two stores', (shared) => createCache6(withStores(createMemory(), shared))],
@@ -201,7 +203,7 @@ describe.each([...SINGLE_LAYER, ...TWO_LAYERS])('%s', (_name, create) => {
 });
 
 it('caches false with cache-manager, whose set() returns the value', async () => {
-  const cache = createCache(withStores(fixture.createKeyv()));
+  const cache = createCache({ stores: [fixture.createKeyv()] });
   const locks = fixture.createLocker();
   const refresh = (value: boolean) => locks.refresh(cache, 'flag', { fresh: '1m' }, () => value);
   expect([await refresh(false), await refresh(true), fixture.backgroundErrors]).toEqual([false, false, []]);
