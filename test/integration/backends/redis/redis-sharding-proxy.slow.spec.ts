@@ -206,7 +206,7 @@ describe('twemproxy', () => {
     await locker.ping();
     expect(warnings).toEqual([expect.stringMatching(/^node 1 .*behind a sharding proxy/)]);
     await Promise.all(KEYS.map((key) => locker.acquire(key)));
-    const client = await createClient({ url: sharded.url, disableClientInfo: true }).connect();
+    const client = await createClient({ url: sharded.url, disableClientInfo: true, RESP: 2 }).connect();
     const names = KEYS.map((key) => `lock:${key}`);
     await pollUntil('each lock is on its own shard', async () => !(await client.mGet(names)).includes(null));
     client.destroy();

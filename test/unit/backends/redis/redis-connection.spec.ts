@@ -24,6 +24,15 @@ it('reads replies in their RESP2 shape, whatever `connection` says', () => {
   expect(getOptions({ connection: { host: 'cache', replyMapping: 'resp3' } }).replyMapping).toBe('legacy');
 });
 
+it.each<[ioredis.RedisOptions, number]>([
+  [{}, 2],
+  [{ maintNotifications: 'disabled' }, 2],
+  [{ maintNotifications: 'auto' }, 3],
+  [{ protocol: 3 }, 3],
+])('with the `connection` %j, uses version %i of the protocol', (connection, protocol) => {
+  expect(getOptions({ url: 'redis://cache', connection }).protocol).toBe(protocol);
+});
+
 describe('the connections to Sentinels', () => {
   it.each([{ url: 'redis+sentinel://a/shop' }, { connection: SENTINEL }])(
     'time out early enough to ask another Sentinel: %j',
