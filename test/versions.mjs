@@ -114,7 +114,7 @@ export const VERSIONS = {
     title: 'MikroORM 6',
     group: 'mikro-orm',
     needs: ['tools/mikro-orm-6'],
-    specs: ['test/.*/fencing/.*mikro-orm', ...CLIENT_SPECS],
+    specs: ['test/.*/fencing/.*mikro-orm', 'fencing/clients/commit.slow', ...CLIENT_SPECS],
     // Each test of idle-turns, and one of event-publishers, has all clients.
     tests: 'MikroORM|joined methods that take turns|in the transaction of every client',
   },

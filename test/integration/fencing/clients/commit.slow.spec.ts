@@ -3,6 +3,7 @@ import { fencedTransaction, type TransactionClient } from '../../../../lib/fenci
 import { captureWarnings } from '../../../support/capture-warnings.js';
 import { ENGINES, useBank } from '../../../support/fencing/bank.fixture.js';
 import { createLocker } from '../../../support/fencing/leases.fixture.js';
+import { getClientName, MAJOR_VERSIONS } from '../../../support/fencing/mikro-orm/versions.fixture.js';
 import { type OpenClient, openClient } from '../../../support/fencing/open-client.mjs';
 import { refusalOf } from '../../../support/refusal-of.js';
 
@@ -27,9 +28,9 @@ afterEach(() => client.close());
 describe('the commit on PostgreSQL', () => {
   const bank = useBank('postgres');
 
-  describe('with a hook of MikroORM', () => {
+  describe.each(MAJOR_VERSIONS)('with a hook of MikroORM %s', (version) => {
     async function runWithHook(subscribe: (tx: object) => EventSubscriber): Promise<string> {
-      client = await openClient('MikroORM', bank.url, 1);
+      client = await openClient(getClientName(version), bank.url, 1);
       return await run(async (tx) => {
         (tx as EntityManager).getEventManager().registerSubscriber(subscribe(tx));
         await query(tx, WITHDRAW);
@@ -52,7 +53,9 @@ describe('the commit on PostgreSQL', () => {
       const running = runWithHook((tx) => ({
         beforeTransactionCommit: () => Promise.allSettled([query(tx, DUPLICATE)]).then(() => undefined),
       }));
-      await expect(running).rejects.toMatchObject(CANNOT_COMMIT);
+      // Kysely, which MikroORM 7 uses, notices it first.
+      await expect(running).rejects.toMatchObject(version === '6' ? CANNOT_COMMIT : { name: 'AbortedTransactionError' });
+      expect(await bank.balances()).toEqual([100, 100, 100]);
     });
 
     it('succeeds with a warning if a hook throws afterwards', async () => {

@@ -60,7 +60,7 @@ async function setUpMikroOrm() {
   const em = transactions.client;
   const steps = {
     insert: (entry) => em.execute('INSERT INTO entries VALUES (?)', [entry]),
-    insertIndependently: (entry) => em.fork().insert('entries', { entry }),
+    insertIndependently: (entry) => em.fork().execute('INSERT INTO entries VALUES (?)', [entry]),
     list: () => em.fork().execute('SELECT entry FROM entries'),
     nest: (work) => em.transactional(work),
   };
