@@ -13,6 +13,9 @@ import { refusalOf } from '../../../support/refusal-of.js';
 import { LEAST_PRIVILEGES } from '../../../support/servers/least-privileges.js';
 import { type RedisServer, startRedis } from '../../../support/servers/redis-server.js';
 
+/** A chunk can have other replies too. */
+const INFO_REPLIES = /\$\d+\r\n# Server[^]*?# Keyspace\r\n(db.*\r\n)*\r\n/g;
+
 let server: RedisServer;
 let proxy: TcpProxy;
 
@@ -90,8 +93,7 @@ describe('if the ready check has shown that the server answers INFO', () => {
     proxy.filter((direction, chunk) => {
       hasProbed ||= chunk.includes('nestjs-locked:probe');
       if (direction === 'toServer' || !hasProbed) return chunk;
-      const infoReplies = /\$\d+\r\n# Server[^]*?# Keyspace\r\n(db.*\r\n)*\r\n/g;
-      return Buffer.from(chunk.toString().replace(infoReplies, '-LOADING Redis is loading\r\n'));
+      return Buffer.from(chunk.toString().replace(INFO_REPLIES, '-LOADING Redis is loading\r\n'));
     });
     proxy.add(latency({ latencyMs: 50 }));
     const locker = new Locker(redis({ url: proxy.url }));
@@ -301,7 +303,7 @@ describe('with imitated replies', () => {
       ["-unsupported command 'info'", false, true],
     ])('names a proxy in the error for %s, with enableReadyCheck %s', async (reply, enableReadyCheck, transient) => {
       proxy.filter((direction, chunk) =>
-        direction === 'toClient' && chunk.includes('# Server') ? Buffer.from(`${reply}\r\n`) : chunk,
+        direction === 'toClient' ? Buffer.from(chunk.toString().replace(INFO_REPLIES, `${reply}\r\n`)) : chunk,
       );
       const message = expect.stringContaining('a proxy that does not support INFO') as unknown;
       expect(await start({ url: proxy.url, connection: { enableReadyCheck } })).toMatchObject([{ message, transient }]);

@@ -88,7 +88,7 @@ describe.each([
     });
 
     it('gives no key a second holder with a node-redis client', async () => {
-      const client = await createClient({ url: proxy.url, disableClientInfo: true }).connect();
+      const client = await createClient({ url: proxy.url, disableClientInfo: true, RESP: 2 }).connect();
       const first = await start(redis({ client, onWarning }));
       expect(await findSecondHolders(first, await start())).toEqual([]);
       await first.close();
