@@ -197,10 +197,14 @@ describe('differences between servers and networks', () => {
   it('recognises the Redis 7.2 wording of a missing privilege', async () => {
     const [server] = cluster.nodes as [RedisServer];
     await server.administer((admin) => admin.call('ACL', 'SETUSER', 'locker', '-zadd'));
-    rewriteReplies(
-      /ERR The user executing the script can't run this command or subcommand[^\r]*/,
-      "ERR ACL failure in script: User locker has no permissions to run the 'zadd' command",
-    );
+    const oldWording = "ERR The user executing the script can't run this command or subcommand";
+    const newWording = "ERR ACL failure in script: User locker has no permissions to run the 'zadd' command";
+    // The script returns the error in a bulk string, whose length changes.
+    const reword = (reply: string, text: string): string => {
+      const reworded = text.replaceAll(oldWording, newWording);
+      return reworded === text ? reply : `$${String(reworded.length)}\r\n${reworded}`;
+    };
+    proxy.filter((_, chunk) => Buffer.from(chunk.toString('latin1').replace(/\$\d+\r\n([^\r]*)/g, reword), 'latin1'));
     const error = await getStartupError({ url: proxy.url });
     await server.administer((admin) => admin.call('ACL', 'SETUSER', 'locker', '+zadd'));
     expect(error).toMatchObject({ message: expect.stringContaining('not allowed to run zadd') });

@@ -14,9 +14,8 @@ describe('the packages of test:newest', () => {
     expect(UPGRADED_FOLDERS.flatMap(listArguments)).toEqual(expect.arrayContaining(clients));
   });
 
-  it.each(['@nestjs/core@latest', '@mikro-orm/core@latest', 'ioredis@latest'])(
-    'include %s',
-    (argument) => expect(listArguments('.')).toContain(argument),
+  it.each(['@nestjs/core@latest', '@mikro-orm/core@latest', 'ioredis@latest'])('include %s', (argument) =>
+    expect(listArguments('.')).toContain(argument),
   );
 
   it('exclude the compilers and Jest', () => {

@@ -54,7 +54,9 @@ describe('the commit on PostgreSQL', () => {
         beforeTransactionCommit: () => Promise.allSettled([query(tx, DUPLICATE)]).then(() => undefined),
       }));
       // Kysely, which MikroORM 7 uses, notices it first.
-      await expect(running).rejects.toMatchObject(version === '6' ? CANNOT_COMMIT : { name: 'AbortedTransactionError' });
+      await expect(running).rejects.toMatchObject(
+        version === '6' ? CANNOT_COMMIT : { name: 'AbortedTransactionError' },
+      );
       expect(await bank.balances()).toEqual([100, 100, 100]);
     });
 
