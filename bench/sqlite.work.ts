@@ -1,22 +1,17 @@
 import { randomUUID } from 'node:crypto';
-import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import type BetterSqlite3 from 'better-sqlite3';
+import BetterSqlite3 from 'better-sqlite3';
 import { Locker } from 'nestjs-locked/core';
 import { sqlite } from 'nestjs-locked/sqlite';
 import { lockTableDdl } from 'nestjs-locked/typeorm';
 import type { Measure } from './support/benchmark.js';
 import { preparePairs } from './support/pairs.js';
 
-// `npm run bench` provides it through NODE_PATH, which `import` ignores.
-const openDatabase = (file: string): BetterSqlite3.Database =>
-  (createRequire(import.meta.url)('better-sqlite3') as typeof BetterSqlite3)(file);
-
 const getOwnFile = (folder: string): string => join(folder, `${String(process.pid)}.db`);
 
 /** Baseline for a lock in a table: inserts and deletes a row, on a single connection. */
 export function barePairs(folder: string): Promise<Measure> {
-  const database = openDatabase(getOwnFile(folder));
+  const database = new BetterSqlite3(getOwnFile(folder));
   database.pragma('journal_mode = WAL');
   database.pragma('synchronous = NORMAL');
   database.exec(lockTableDdl('better-sqlite3', 'bare'));

@@ -3,8 +3,6 @@
 // test/backends.mjs has the specs of `test:all -- --backend <name>`.
 import { prepareProjects } from './requirements/prepare-projects.ts';
 import { buildForTests } from './support/build.ts';
-import { installBetterSqlite3 } from './support/install.ts';
-import { withInstallLock } from './support/install-lock.ts';
 import { type JestRun, runJest } from './support/jest-run.ts';
 import { testInCopy, testSeparately } from './support/other-versions.ts';
 import type { ProjectName } from './support/projects.ts';
@@ -86,10 +84,6 @@ await main(async () => {
   const env = { LOCKED_ALL_ROUNDS: isFullRun ? '1' : '', LOCKED_WITH: options.selection };
   const parts: Part[] = [];
   for (const part of splitIntoParts(options)) parts.push(await prepare(part, env));
-  if (selected.includes('better-sqlite3')) {
-    const install = async () => void Object.assign(env, await withInstallLock('better-sqlite3', installBetterSqlite3));
-    await stage('better-sqlite3', install);
-  }
   const runsEverything =
     isFullRun && options.selection === 'all' && parts.every((part) => part.project === undefined && !part.selectsSpecs);
   if (runsEverything) {

@@ -1,15 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { availableParallelism, cpus } from 'node:os';
-import { delimiter } from 'node:path';
 import { RESULTS_FOLDER } from './results.js';
 
-/** `npm run bench` provides better-sqlite3 through NODE_PATH. */
-const MODULE_FOLDERS = [
-  'tools/bench/node_modules',
-  'node_modules',
-  ...(process.env['NODE_PATH']?.split(delimiter) ?? []),
-];
+const MODULE_FOLDERS = ['tools/bench/node_modules', 'node_modules'];
 
 export function describeMachine(): string {
   const model = cpus()[0]?.model.trim() ?? 'unknown CPU';

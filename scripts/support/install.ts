@@ -1,7 +1,7 @@
 // Runs before any package is installed, so it may only import Node's own modules.
 import { spawnSync, type SpawnSyncOptions } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { join } from 'node:path';
 import { readLockFile } from './manifest.ts';
 import { ROOT, ScriptError } from './script.ts';
 
@@ -40,16 +40,6 @@ export function install(folder = '.'): string {
   throw new ScriptError(
     'npm ci failed, see above. If the registry was unreachable, check the network and npm’s proxy settings.',
   );
-}
-
-/**
- * Installs better-sqlite3 outside the root `node_modules`, so that only processes with the returned environment find it.
- */
-export function installBetterSqlite3(): NodeJS.ProcessEnv {
-  const folder = 'tools/better-sqlite3';
-  install(folder);
-  const modules = join(ROOT, folder, 'node_modules');
-  return { NODE_PATH: [modules, process.env.NODE_PATH].filter(Boolean).join(delimiter) };
 }
 
 /** npm records what it has installed in `node_modules/.package-lock.json`. */

@@ -6,14 +6,13 @@ const UPGRADED = [
   /^@nestjs\/(?!cli$)/,
   /^@(nestjs-cls|mikro-orm|prisma|sequelize|electric-sql|grpc|nats-io)\//,
   /^(nestjs-cls|rxjs|reflect-metadata|bullmq|cron|kafkajs|amqplib|amqp-connection-manager|mqtt)$/,
-  /^(ioredis|redis)(-6)?$/,
-  /^(pg|postgres|mysql2|mariadb|libsql|mongodb|cassandra-driver|node-zookeeper-client)$/,
+  /^(ioredis|redis)$/,
+  /^(pg|postgres|mysql2|mariadb|better-sqlite3|libsql|mongodb|cassandra-driver|node-zookeeper-client)$/,
   /^(typeorm|typeorm-transactional|prisma|drizzle-orm|kysely|kysely-postgres-js|knex|sequelize|mongoose)$/,
 ];
 
 /** These stay in their major version, because another folder or an alias has the newest one. */
 const PREVIOUS_MAJORS: Record<string, RegExp> = {
-  '.': /^(@mikro-orm\/.*|ioredis|redis)$/,
   'tools/clients': /^postgres$/,
 };
 

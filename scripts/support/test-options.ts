@@ -1,4 +1,4 @@
-import { BACKEND_SPECS, BACKEND_VERSIONS } from '../../test/backends.mjs';
+import { BACKEND_SPECS } from '../../test/backends.mjs';
 import {
   findProject,
   isSerial,
@@ -97,7 +97,7 @@ export function readTestOptions(args: string[], env = process.env): TestOptions 
   const selectsSpecs = withoutWorkers(jestArgs).some((arg) => arg !== '--coverage');
   if (only !== undefined && !selectsSpecs) jestArgs.unshift(...selectTestsOf(only));
 
-  const inFullRun = backend === undefined ? 'all' : BACKEND_VERSIONS;
+  const inFullRun = backend === undefined ? 'all' : '';
   const requested = [only, named ?? env.LOCKED_WITH].filter(Boolean).join(',');
   const selection = requested || (command === 'test:all' ? inFullRun : '');
   const filtersByName = jestArgs.some(setsNameFilter);

@@ -69,7 +69,7 @@ type MikroOrmUse = (trial: Trial, shop: Shop, em: MikroORM['em']) => Promise<unk
 /** Runs the use in the context of one request. */
 function withMikroOrm(size: number, run: MikroOrmUse): Use {
   return use(size, async (trial) => {
-    const driverOptions = { connection: NO_FLUSH };
+    const driverOptions = NO_FLUSH;
     const orm = await MikroORM.init({ clientUrl: trial.servers.postgresUrl, entities: [Product], driverOptions });
     trial.defer(() => orm.close());
     const app = await trial.startApplication({ providers: [Shop] }, { transactions: mikroOrmTransactions(orm.em) });

@@ -1,5 +1,6 @@
 import type { RedisOptions } from 'ioredis';
 import { LockOptionsError } from '../../../core/contract/errors.js';
+import { toTlsOptions } from './server-name.js';
 
 /**
  * Validates a `connection` without a `url`. If its options have no address, ioredis connects to localhost, where each
@@ -22,7 +23,7 @@ export function parseConnection(connection: unknown): RedisOptions {
 function hasAddress({ host, path, sentinels, Connector, tls }: RedisOptions): boolean {
   if (Connector) return true;
   if (sentinels) return sentinels.length > 0 && sentinels.every((node) => Boolean(node.host));
-  return [host, path, tls?.host].some(Boolean);
+  return [host, path, toTlsOptions(tls).host].some(Boolean);
 }
 
 function getAdvice(connection: unknown): string {

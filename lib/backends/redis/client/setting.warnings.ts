@@ -3,6 +3,7 @@ import type { OnWarning } from '../../../core/backend/backend-warnings.js';
 import { explainHost, explainPort } from './address.mistakes.js';
 import type { RedisTarget } from './redis.target.js';
 import { getUrlHosts } from './redis.url.js';
+import { toTlsOptions } from './server-name.js';
 
 /** A setting, and the advice for it if it is wrong. */
 type Check = readonly [option: string, advice: string | undefined];
@@ -43,7 +44,7 @@ function checkConnection(options: RedisOptions): Check[] {
   }
 
   // An address in the TLS options takes precedence.
-  if (path || tls?.host) return [checkTls(tls)];
+  if (path || toTlsOptions(tls).host) return [checkTls(tls)];
   return [['connection.host', explainHost(host)], ['connection.port', explainPort(port)], checkTls(tls)];
 }
 

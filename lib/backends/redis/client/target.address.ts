@@ -2,6 +2,7 @@ import type { RedisOptions } from 'ioredis';
 import { getNodeRedisAddress, type RedisAddress, toRedisAddress } from './redis.address.js';
 import { isNodeRedis } from './node-redis.duplicate.js';
 import type { RedisTarget } from './redis.target.js';
+import { toTlsOptions } from './server-name.js';
 
 /**
  * Returns the address of a target that has already been validated, or `undefined` for a cluster, a Sentinel URL or a
@@ -28,11 +29,12 @@ function getUrlAddress(url: string): RedisAddress | undefined {
 }
 
 function getIoredisAddress(options: RedisOptions): RedisAddress | undefined {
-  const { host, port, path, db, tls, sentinels, name = '' } = options;
+  const { host, port, path, db, sentinels, name = '' } = options;
   if (options.Connector) return undefined;
 
   // An address in the TLS options takes precedence.
-  const address = toRedisAddress({ host: tls?.host ?? host ?? undefined, port: tls?.port ?? port, path, db });
+  const tls = toTlsOptions(options.tls);
+  const address = toRedisAddress({ host: tls.host ?? host ?? undefined, port: tls.port ?? port, path, db });
   if (!sentinels) return address;
   const servers = sentinels.map((node) => toRedisAddress({ host: node.host, port: node.port ?? 26379 }).server);
   return { ...address, server: `master ${name} of ${servers.sort().join(',')}` };

@@ -3,9 +3,9 @@
 // A flush writes all changes of the manager, including those of the method's caller. It is therefore left out if the
 // caller had unflushed changes before the method, or may still complete an entity. A later flush then writes them all.
 //
-// MikroORM never settles a `flush()`, or a query that flushes first, if it is queued behind a flush that fails. If that
-// happens in a joined method, `Promise.all()` rejects and the transaction rolls back after one lease length, but the
-// method holds its lock until `maxHold`. Branches that only call joined methods are not affected.
+// Before version 7.3, MikroORM never settles a `flush()`, or a query that flushes first, if it is queued behind a flush
+// that fails. If that happens in a joined method, `Promise.all()` rejects and the transaction rolls back after one lease
+// length, but the method holds its lock until `maxHold`. Branches that only call joined methods are not affected.
 
 import { hasMethods, type Methods } from '../../transaction/client/transaction-client.js';
 import { createConflictError, type GuardedManager, guardFlushes } from './mikro-orm.branches.js';
