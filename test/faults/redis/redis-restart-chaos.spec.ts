@@ -59,7 +59,7 @@ async function startServers(count: number): Promise<Deployment> {
 
 /** Keeps the folder, in which a cluster's node has its configuration. */
 async function restartEmpty(server: RedisServer): Promise<void> {
-  const [, folder = ''] = (await server.administer((admin) => admin.config('GET', 'dir'))) as string[];
+  const [, folder = ''] = await server.administer((admin) => admin.config('GET', 'dir'));
   await rm(join(folder, 'dump.rdb'), { force: true });
   await server.restart('kept');
 }

@@ -300,7 +300,7 @@ describe('on PostgreSQL', () => {
     const em = () => client.transactions.client as EntityManager;
 
     it('refuses an inner transaction that does not join', () =>
-      expectRefused(() => em().transactional((tx) => tx.execute(WRITE), { propagation: 'requires_new' as never })));
+      expectRefused(() => em().transactional((tx) => tx.execute(WRITE), { propagation: 'requires_new' })));
 
     it('commits one that joins', async () => {
       await run(() => em().transactional((tx) => tx.execute(WRITE)));

@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { jest } from '@jest/globals';
-import type { EntityManager, EntitySchema, ForkOptions, TransactionEventArgs } from '@mikro-orm/postgresql';
+import type { EntityManager, EntitySchema, TransactionEventArgs } from '@mikro-orm/postgresql';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
 import { MYSQL_ENGINES, useBank } from '../../../../support/fencing/bank.fixture.js';
 import { collectGarbage } from '../../../../support/fencing/mikro-orm/collect-garbage.js';
@@ -89,7 +89,7 @@ describe.each(MAJOR_VERSIONS)('a fenced transaction of MikroORM %s', (version) =
     it("ends and restores its session after the manager's signal is aborted", async () => {
       function abortBefore(end: Work<unknown>): Promise<void> {
         const controller = new AbortController();
-        const request = em.fork({ signal: controller.signal } as ForkOptions);
+        const request = em.fork({ signal: controller.signal });
         return run(async (tx) => {
           await tx.execute('UPDATE accounts SET balance = balance + 1');
           controller.abort();
