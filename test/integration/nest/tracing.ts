@@ -30,7 +30,7 @@ function wrapMethod(method: Method, thisArg: object): Method {
 
 function hasPrivateFields(instance: object): boolean {
   const { constructor } = instance;
-  return /[\s.]#\w/.test(Function.prototype.toString.call(constructor));
+  return typeof constructor === 'function' && /[\s.]#\w/.test(Function.prototype.toString.call(constructor));
 }
 
 const TYPES_WITH_INTERNAL_SLOTS = [Map, Set, WeakMap, WeakSet, Date, RegExp, Promise, ArrayBuffer, Uint8Array];

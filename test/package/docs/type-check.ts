@@ -1,5 +1,6 @@
-import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { readdir, writeFile } from 'node:fs/promises';
 import { delimiter, join, relative, resolve } from 'node:path';
+import ts from 'typescript';
 import { runNode } from '../../support/processes/run-node.js';
 import { OUTPUT_DIR, toModuleName, type Program, TYPE_STUBS_DIR } from './program.js';
 
@@ -42,7 +43,7 @@ const OXLINT_OPTIONS = { typeAware: true, typeCheck: true };
 
 /** Creates a tsconfig that extends the repository's and maps packages that are not installed to their type stubs. */
 async function createTsconfig(): Promise<object> {
-  const base = JSON.parse(await readFile('tsconfig.json', 'utf8')) as Tsconfig;
+  const base = ts.readConfigFile('tsconfig.json', (path) => ts.sys.readFile(path)).config as Tsconfig;
   const paths = Object.entries(base.compilerOptions.paths).map(([name, to]) => [name, to.map((item) => resolve(item))]);
   const stubs = (await readdir(TYPE_STUBS_DIR)).map((file) => [toModuleName(file), [join(TYPE_STUBS_DIR, file)]]);
   const compilerOptions = { rootDir: resolve('.'), paths: Object.fromEntries([...paths, ...stubs]) as object };

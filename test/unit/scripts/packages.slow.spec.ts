@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { matchesLockFile } from '../../../scripts/support/install.ts';
@@ -11,7 +11,9 @@ const { packages } = read('package-lock.json') as { packages: Packages };
 describe('the default install', () => {
   it('compiles nothing: every install script is denied', () => {
     const { allowScripts } = read('package.json') as { allowScripts: Record<string, boolean> };
-    const withScripts = Object.keys(packages).filter((path) => packages[path]?.hasInstallScript);
+    // npm can also run node-gyp for a package without an install script.
+    const hasScript = (path: string) => packages[path]?.hasInstallScript ?? existsSync(join(path, 'binding.gyp'));
+    const withScripts = Object.keys(packages).filter(hasScript);
     const names = withScripts.map((path) => path.split('node_modules/').at(-1));
     expect(allowScripts).toEqual(Object.fromEntries(names.map((name) => [name, false])));
   });

@@ -21,6 +21,15 @@ const SERVERS: [string, Engine, SqlOptions][] = [
   ],
 ];
 
+/**
+ * If a batch rolls back while two statements wait for one of its new rows, InnoDB fails one of them as a deadlock. The backend
+ * repeats that statement. These specs use its table directly, so the key must then go to the other request.
+ */
+function acceptInnodbDeadlock(error: unknown): undefined {
+  if ((error as { code?: unknown }).code !== 'ER_LOCK_DEADLOCK') throw error;
+  return undefined;
+}
+
 describe.each(SERVERS)('%s: batching of keys that wait for a connection', (_, engine, options) => {
   /** The first token of each grant, by owner and key. */
   const firstTokens = new Map<string, bigint>();
@@ -208,8 +217,8 @@ describe.each(SERVERS)('%s: batching of keys that wait for a connection', (_, en
       for (let round = 0; round < 10; round++) {
         const keys = Array.from({ length: 60 }, (_, i) => `${String(round)}:${String(i)}`);
         const grants = await Promise.all([
-          ...keys.map((key) => take(key)),
-          ...keys.toReversed().map((key) => take(key, 'bob', other)),
+          ...keys.map((key) => take(key).catch(acceptInnodbDeadlock)),
+          ...keys.toReversed().map((key) => take(key, 'bob', other).catch(acceptInnodbDeadlock)),
         ]);
         expect(grants.filter(Boolean)).toHaveLength(keys.length);
       }
