@@ -21,9 +21,12 @@ jest.setTimeout(90_000);
 it.concurrent(
   'a free lock takes one request, and one for its release',
   withSetup(async (setup) => {
-    const network = await setup.proxy(await setup.server());
+    const server = await setup.server();
+    const network = await setup.proxy(server);
     const locker = await setup.locker(network);
     await locker.using('first', () => undefined);
+    const listChannels = () => server.administer((admin) => admin.pubsub('CHANNELS'));
+    await pollUntil('the second connection has subscribed', async () => (await listChannels()).length > 0);
 
     let traffic = '';
     network.filter((direction, chunk) => {
