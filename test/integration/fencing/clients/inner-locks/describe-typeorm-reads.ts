@@ -187,6 +187,21 @@ export function describeTypeOrmReads(load: () => Library): void {
       expect(post).toMatchObject({ version: 5 });
     });
 
+    it('give each entity its own row after an upsert in a subscriber of save()', async () => {
+      const notes = [{ id: 1 }, { id: 3 }];
+      source.subscribers.push({
+        async afterInsert({ manager, metadata }) {
+          if (metadata.name !== 'polls') return;
+          await manager.createQueryBuilder().insert().into('notes').values(notes).orUpdate(['id']).execute();
+        },
+      });
+      await afterLock((manager) => manager.save('polls', { id: 1 }));
+      expect(notes).toMatchObject([
+        { id: 1, state: 3 },
+        { id: 3, state: 7 },
+      ]);
+    });
+
     it('lock no other row after insert() of most rows of a table', async () => {
       const notes = Array.from({ length: 50 }, (_, index) => ({ id: index + 2 }));
       await bank.query('ANALYZE TABLE notes');
