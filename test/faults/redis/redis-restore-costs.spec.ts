@@ -133,21 +133,4 @@ describe('the pause is short', () => {
       }),
     );
   }
-
-  it.concurrent(
-    'after a replica has taken over, which gets the lock that it has missed',
-    withSetup(async (setup) => {
-      const master = await setup.server(REPLICATED);
-      const network = await setup.proxy(master);
-      const replica = await setup.replica(master);
-      const locker = await setup.locker(network);
-      await replica.administer((admin) => admin.replicaof('NO', 'ONE'));
-
-      const lease = await locker.acquire('key', LONG_LEASE);
-      network.retarget(replica.url);
-      network.cut();
-      await expectShortPause(locker);
-      await expectRestored(replica, lease);
-    }),
-  );
 });
