@@ -3,11 +3,14 @@ import client from 'node-zookeeper-client';
 import { openZookeeper } from '../../../lib/backends/zookeeper/zookeeper.options.js';
 import { type Busy, type Hold, isBusy, type LockBackend, type LockMode } from '../../../lib/core/contract/backend.js';
 import { ZookeeperAdmin } from '../../support/clients/zookeeper-admin.js';
-import { ZookeeperEnsemble } from '../../support/servers/zookeeper-ensemble.js';
+import { RELAXED_LIMITS, ZookeeperEnsemble } from '../../support/servers/zookeeper-ensemble.js';
 import type { ZookeeperServer } from '../../support/servers/zookeeper-server.js';
 
 /** How far one server lags behind the others. */
 const LAG_MS = 400;
+
+/** Half of it is for connecting. By default that is 1 s, which a stalled server can miss. No test here checks timing. */
+const OPERATION_TIMEOUT_MS = 10_000;
 
 describe('zookeeper: decisions that need the current queue', () => {
   let ensemble: ZookeeperEnsemble;
@@ -17,7 +20,9 @@ describe('zookeeper: decisions that need the current queue', () => {
   const opened: LockBackend[] = [];
 
   beforeAll(async () => {
-    ensemble = await ZookeeperEnsemble.start({ partitionable: true });
+    // With the strict limits, a short stall on top of the lag would make the leader drop its follower.
+    const configs = [RELAXED_LIMITS, RELAXED_LIMITS, RELAXED_LIMITS];
+    ensemble = await ZookeeperEnsemble.start({ partitionable: true, configs });
     leader = await ensemble.leader();
     admin = await ZookeeperAdmin.connect(leader.address);
   }, 120_000);
@@ -36,6 +41,7 @@ describe('zookeeper: decisions that need the current queue', () => {
   function open(server: ZookeeperServer, maxSequence?: number): LockBackend {
     const options = { url: `${server.url}?session=30s` };
     const backend = openZookeeper(options, client.createClient, maxSequence);
+    backend.setOperationTimeout?.(OPERATION_TIMEOUT_MS);
     opened.push(backend);
     return backend;
   }

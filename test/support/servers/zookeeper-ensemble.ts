@@ -10,7 +10,7 @@ const MEMBERS = [1, 2, 3] as const;
 type Member = (typeof MEMBERS)[number];
 
 /** The number of ticks that a follower may take to sync with the leader initially, and to reply to it. */
-const RELAXED_LIMITS = { initLimit: '25', syncLimit: '15' };
+export const RELAXED_LIMITS = { initLimit: '25', syncLimit: '15' };
 /** For partition tests, in which a leader must notice quickly that it has lost its followers. */
 const STRICT_LIMITS = { initLimit: '5', syncLimit: '5' };
 
