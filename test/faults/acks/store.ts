@@ -6,6 +6,7 @@ import { withSql } from '../../support/clients/with-sql.js';
 import { openClient } from '../../support/fencing/open-client.mjs';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { type SqlDatabase, startSqlDatabase } from '../../support/servers/sql-database.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
 
 /** The database client of one consumer, which stores the IDs of its events. */
 export interface Store {
@@ -96,3 +97,5 @@ async function openRegistered(name: string, url: string): Promise<SqlClient> {
     close,
   };
 }
+
+export const untilStored = (store: SqlStore, id: string) => pollUntil('the event is stored', () => store.has(id));

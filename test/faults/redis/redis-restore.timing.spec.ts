@@ -30,7 +30,7 @@ describe('a restart without the data', () => {
 
 describe('a replica that has taken over', () => {
   it(
-    'pauses briefly, and gets the lock that it has missed',
+    'causes a short pause, and gets the lock that it has missed',
     withSetup(async (setup) => {
       const master = await setup.server(REPLICATED);
       const network = await setup.proxy(master);

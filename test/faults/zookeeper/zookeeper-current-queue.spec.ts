@@ -9,7 +9,7 @@ import type { ZookeeperServer } from '../../support/servers/zookeeper-server.js'
 /** How far one server lags behind the others. */
 const LAG_MS = 400;
 
-/** Half of it is for connecting. By default that is 1 s, which a stalled server can miss. No test here checks timing. */
+/** The default allows 1 s for connecting, which a stalled server can exceed. No test here checks timing. */
 const OPERATION_TIMEOUT_MS = 10_000;
 
 describe('zookeeper: decisions that need the current queue', () => {

@@ -1,4 +1,4 @@
-// The reads that TypeORM sends by itself, in an inner transaction that has locked a row after its caller has read.
+// The reads that TypeORM sends automatically, in an inner transaction that has locked a row after its caller has read.
 import { fencedTransaction } from 'nestjs-locked/typeorm';
 import type * as TypeOrm from 'typeorm';
 import { MYSQL_ENGINES, useBank } from '../../../../support/fencing/bank.fixture.js';
