@@ -1,11 +1,11 @@
-// Prints the changelog section of a tag, with links to the upgrade steps and the faults.
+// Prints the changelog section of a tag, with links to the older upgrade steps and the faults.
 // Fails unless the tag, package.json and the changelog name the same version.
 import { readFileSync } from 'node:fs';
 import { readManifest } from './support/manifest.ts';
 import { main, ScriptError } from './support/script.ts';
 
 const BEFORE_UPGRADING =
-  'Before you upgrade, read [Upgrading](docs/operations/upgrading.md), and [check your data](docs/operations/upgrading.md#check-your-data).';
+  'Before you upgrade, [check your data](docs/internals/storage-formats.md#check-your-data). If you skip a release, the [changelog](CHANGELOG.md) says where to find its steps.';
 
 await main(() => {
   const [tag] = process.argv.slice(2);

@@ -9,7 +9,7 @@ afterAll(() => rmSync(cwd, { recursive: true }));
 const FILES = 'https://example.com/a/b/blob/v2.0.0';
 const NOTES = `- [Jobs](${FILES}/docs/jobs.md), [steps](${FILES}/CHANGELOG.md#upgrade-steps)
 
-Before you upgrade, read [Upgrading](${FILES}/docs/operations/upgrading.md), and [check your data](${FILES}/docs/operations/upgrading.md#check-your-data).`;
+Before you upgrade, [check your data](${FILES}/docs/internals/storage-formats.md#check-your-data). If you skip a release, the [changelog](${FILES}/CHANGELOG.md) says where to find its steps.`;
 
 it.each([
   ['v2.0.0', '2.0.0 (2027-02-01)', 0, NOTES],
