@@ -38,6 +38,8 @@ export const APPLICATIONS: Record<string, Recipe> = {
   'quick-start-no-observe': { cli: 'latest', quickStart: 'new', flags: ['--no-observe'] },
   'quick-start-existing': { cli: 'latest', quickStart: 'existing' },
   'nest-12': { cli: 12 },
+  // This starter runs Jest with `--experimental-vm-modules`.
+  'nest-12-commonjs': { cli: 12, flags: ['--type=cjs'] },
   'nest-11': { cli: 11 },
   'nest-11-pnpm': { cli: 11, manager: 'pnpm', versions: { typescript: '~5.7.3' } },
   // This starter has Jest 29 and the module resolution `node10`.

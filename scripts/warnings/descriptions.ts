@@ -357,7 +357,7 @@ export const DESCRIPTIONS: Record<string, [message: string, causeAndFix: string]
   ],
   'reentrancy-lock-order': [
     'Two calls acquire the same two locks in opposite orders',
-    'An event handler takes two keys in the opposite order of another call, which [can deadlock](several-keys.md#deadlock-detection) until a wait ends. Acquire both keys in one call, or always in the same order.',
+    'An event handler takes two keys in the opposite order of another call, which [can deadlock](keys.md#deadlock-detection) until a wait ends. Acquire both keys in one call, or always in the same order.',
   ],
   'sql-flush-log': ['innodb_flush_log_at_trx_commit is …', 'Change the setting to 1.'],
   'sql-renewal-batch-refused': [

@@ -135,7 +135,7 @@ function getOutcomeWithoutHolder({ unknownHolders }: LockInspection): Result['ou
 
 function describeResult({ key, outcome, freeInMs = 0, hasNewerReaders }: Result): string {
   if (hasNewerReaders) {
-    return `Nothing was revoked: newer readers have joined this grant, and would lose their leases too. Inspect ${quote(key)} again, and revoke the new ID.`;
+    return `Nothing was revoked: newer readers share this grant, and would lose their leases too. Inspect ${quote(key)} again, and revoke the new ID.`;
   }
 
   const release = freeInMs === 0 ? 'has stopped blocking it' : `stops blocking it within ${formatDuration(freeInMs)}`;

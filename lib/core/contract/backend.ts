@@ -222,7 +222,7 @@ export interface Hold {
    */
   renew?(leaseMs: number): Promise<number | false>;
   /**
-   * For shared holds without `permits`: whether more callers in this process may join the hold.
+   * For shared holds without `permits`: whether more callers in this process may share the hold.
    *
    * @returns `false` if an exclusive waiter exists
    */

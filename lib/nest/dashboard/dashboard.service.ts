@@ -75,7 +75,7 @@ export class DashboardService implements OnModuleInit {
 
   private async revokeLease(request: RevokeRequest): Promise<RevokeResponse> {
     const { outcome, freeInMs, hasNewerReaders } = await this.getView(request.backend).revoke(request);
-    const explained = hasNewerReaders ? `${outcome}, because newer readers have joined the grant` : outcome;
+    const explained = hasNewerReaders ? `${outcome}, because newer readers share the grant` : outcome;
     this.audit(request, `revoke the grant ${request.id} of the lock`, explained);
     return { outcome, freeInMs, hasNewerReaders };
   }

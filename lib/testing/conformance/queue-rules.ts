@@ -16,7 +16,7 @@ const RULES: Rules = {
     assert.equal(await next.release({ used: 1 }), true);
   },
 
-  'calls `onQueued` once, when the request has joined the queue': async (context) => {
+  'calls `onQueued` once, when the request has entered the queue': async (context) => {
     const events = new EventEmitter();
     let calls = 0;
     events.on('queued', () => calls++);
@@ -195,7 +195,7 @@ function startAcquire(
   };
 }
 
-/** Requests a key that is held, and resolves when the request has joined the queue behind all earlier requests. */
+/** Requests a key that is held, and resolves when the request has entered the queue behind all earlier requests. */
 async function enqueue(
   context: RuleContext,
   client: LockBackend,

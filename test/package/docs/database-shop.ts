@@ -30,7 +30,7 @@ export class DatabaseShop {
     const [postgres, redis] = await Promise.all([startPostgres(), startRedis()]);
     process.env['DATABASE_URL'] = postgres.adminUrl;
     process.env['LOCK_URL'] = redis.url;
-    const sql = (await readCodeBlocks(DATABASE_WRITES, 'Sell an item')).at(-1) ?? '';
+    const sql = (await readCodeBlocks(DATABASE_WRITES, 'Run the sale')).at(-1) ?? '';
     await postgres.administer((query) => query(sql));
     return new DatabaseShop(await ExampleProject.create(DATABASE_WRITES), postgres, redis);
   }

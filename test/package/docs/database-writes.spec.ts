@@ -1,4 +1,4 @@
-// Runs the examples of "Database writes" on Redis and PostgreSQL, and the mistakes that its checklist describes.
+// Runs the examples of "Database writes" on Redis and PostgreSQL, and those of its checklist with their mistakes.
 import { resolve } from 'node:path';
 import { jest } from '@jest/globals';
 import type { INestApplication, Type } from '@nestjs/common';
@@ -6,9 +6,11 @@ import { DataSource } from 'typeorm';
 import { allowWarnings } from '../../support/allow-warnings.js';
 import { readCodeBlocks } from '../../support/manual.js';
 import { until } from '../../support/nest/application.js';
-import { AuditEntry, Backorder, type ShopService, User } from './contexts/database-writes.js';
+import { AuditEntry, Backorder, type ShopService, User } from './contexts/transaction-checklist.js';
 import { DATABASE_WRITES, DatabaseShop } from './database-shop.js';
 import { replacePassage } from './import-example.js';
+
+const CHECKLIST = 'docs/guides/transaction-checklist.md';
 
 /** What the examples of the checklist use without an import. */
 const IMPORTS = `
@@ -16,7 +18,7 @@ import { BadRequestException, Injectable, NotFoundException, UnauthorizedExcepti
 import { InjectRepository } from '@nestjs/typeorm';
 import { afterCommit, detached, Locked } from 'nestjs-locked';
 import { EntityManager, Repository } from 'typeorm';
-import { AuditEntry, Backorder, User, verifyPassword } from '${resolve('test/package/docs/contexts/database-writes.ts')}';
+import { AuditEntry, Backorder, User, verifyPassword } from '${resolve('test/package/docs/contexts/transaction-checklist.ts')}';
 import { Item } from './item.entity.js';
 import { ShopService } from './shop.service.js';
 `;
@@ -32,7 +34,7 @@ let item: Type;
 const query = (sql: string) => shop.postgres.administer((send) => send(sql));
 const setStock = (stock: number) => query(`UPDATE item SET stock = ${stock}`);
 const readItems = () => query('SELECT stock FROM item');
-const readExample = async (heading: string) => (await readCodeBlocks(DATABASE_WRITES, heading))[0] ?? '';
+const readExample = async (heading: string) => (await readCodeBlocks(CHECKLIST, heading))[0] ?? '';
 
 /** Starts an instance with the one class of an example, and returns that service. */
 async function startService<Service>(code: string, appModule?: Type): Promise<Service> {

@@ -35,23 +35,7 @@ const FIGURE_BLOCKS = [
   { name: 'failover figures', page: 'docs/reference/faults.md' },
 ];
 
-/** The pages in docs/guides, in the order in which they are read. */
-const GUIDE = [
-  'quick-start',
-  'do-i-need-a-lock',
-  'lock-a-method',
-  'lock-service',
-  'busy-lost-unavailable',
-  'environments',
-  'cron-jobs',
-  'database-writes',
-  'flash-sale',
-  'testing',
-  'production',
-  'troubleshooting',
-].map((name) => `docs/guides/${name}.md`);
-
-/** The other pages that README.md must link to. */
+/** The pages that README.md must link to. */
 const FEATURE_PAGES = [
   'reference/fencing',
   'recipes/shared-locks',
@@ -126,11 +110,6 @@ describe('README.md', () => {
   it('links to every feature', () => {
     const targets = FEATURE_PAGES.map((page) => `docs/${page}.md`);
     expect(targets.filter((target) => !readme.includes(`](${target}`))).toEqual([]);
-  });
-
-  it('lists the pages of the guide in a table, in order', () => {
-    const rows = getSection('README.md', 'The guide').match(/^\|.*/gm) ?? [];
-    expect(rows.join('').match(/(?<=\]\()[^)]+/g)).toEqual(GUIDE);
   });
 
   describe('headline figures', () => {

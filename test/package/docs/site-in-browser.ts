@@ -19,7 +19,7 @@ const SEARCHES = Object.entries({
   mutex: 'guides/lock-a-method.html',
   unlock: 'guides/lock-service.html',
   reentrant: 'reference/nested-calls.html',
-  deadlock: 'reference/several-keys.html',
+  deadlock: 'reference/keys.html#deadlock-detection',
   semaphore: 'recipes/shared-locks.html',
   cron: 'guides/cron-jobs.html',
   leader: 'recipes/leader-election.html',

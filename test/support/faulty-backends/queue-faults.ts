@@ -172,14 +172,14 @@ export const queueFaults: Faults = {
   },
   '`onQueued` is never called': {
     fault: onQueuedFault(() => undefined),
-    rules: ['calls `onQueued` once, when the request has joined the queue'],
+    rules: ['calls `onQueued` once, when the request has entered the queue'],
   },
   '`onQueued` is called twice': {
     fault: onQueuedFault((request) => {
       request.onQueued?.();
       request.onQueued?.();
     }),
-    rules: ['calls `onQueued` once, when the request has joined the queue'],
+    rules: ['calls `onQueued` once, when the request has entered the queue'],
   },
   '`onQueued` is called before the backend has replied': {
     fault: queueFault((queue) => ({
@@ -188,6 +188,6 @@ export const queueFaults: Faults = {
         return queue.acquire({ ...request, onQueued: () => undefined });
       },
     })),
-    rules: ['calls `onQueued` once, when the request has joined the queue'],
+    rules: ['calls `onQueued` once, when the request has entered the queue'],
   },
 };

@@ -14,9 +14,8 @@ const boostDocument = (url, term, { title, titles: parentTitles }) => {
   const isHeading = title.toLowerCase() === term;
   const isTopOfPage = parentTitles.length === 0;
   const weight = (isHeading ? 1.5 : 1) * (isTopOfPage ? 2 : 1);
-  // "Upgrading" has a heading for most setups, and must not outrank their own pages.
-  const isTask = /\/docs\/(guides|integrations|recipes|operations|backends)\/(?!upgrading)/.test(url);
-  const isConcept = /\/docs\/reference\/(keys|several-keys|leases|nested-calls|fencing)\b/.test(url);
+  const isTask = /\/docs\/(guides|integrations|recipes|operations|backends)\//.test(url);
+  const isConcept = /\/docs\/reference\/(keys|leases|nested-calls|fencing)\b/.test(url);
   if (isTask || isConcept) return weight;
   // A full name, such as `LockBusyError`, finds its definition.
   const isDefinition = isHeading && /[a-z][A-Z]|_/.test(title);

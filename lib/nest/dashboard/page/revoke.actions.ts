@@ -101,7 +101,7 @@ function describeOutcome({ outcome, freeInMs = 0, hasNewerReaders }: RevokeRespo
     return notice(
       'warning',
       'Not revoked',
-      'Newer readers have joined this grant, and would lose their leases too. Nothing was changed. Check its row again.',
+      'Newer readers share this grant, and would lose their leases too. Nothing was changed. Check its row again.',
     );
   }
 

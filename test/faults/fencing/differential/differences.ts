@@ -151,7 +151,7 @@ export const ALLOWED_DIFFERENCES: readonly AllowedDifference[] = [
   {
     name: 'on a joined client, a failed nested transaction fails the call',
     passage: {
-      page: 'docs/integrations/join-transactions.md',
+      page: 'docs/reference/fencing.md',
       heading: 'Nested transactions',
       phrase: 'If it fails or rolls back, the call fails',
     },

@@ -1,4 +1,4 @@
-// The shapes of nested-calls.md, several-keys.md, leases.md and decorators.md: a holder calls methods that join its lease.
+// The shapes of nested-calls.md, keys.md, leases.md and decorators.md: a holder calls methods that join its lease.
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { Inject, Injectable } from '@nestjs/common';

@@ -1,4 +1,4 @@
-// The shapes of database-writes.md, joined-methods.md, lock-service.md and manual-control.md.
+// The shapes of database-writes.md, transaction-checklist.md, joined-methods.md, lock-service.md and manual-control.md.
 import { Injectable } from '@nestjs/common';
 import { afterCommit, currentLease, type Lease, Locked } from 'nestjs-locked';
 import { slowWork } from '../run.js';

@@ -65,11 +65,11 @@ describe.each([
       await page.getByRole('button', { name: 'Revoke shop:catalog' }).click();
       const second = await app.acquire('catalog', { mode: 'shared' });
 
-      expect(await confirm()).toMatch(/^Not revoked.*Newer readers have joined/);
+      expect(await confirm()).toMatch(/^Not revoked.*Newer readers share/);
 
       await saveScreenshot(page, `${name}-newer-readers`, false);
       expect([first.state, second.state]).toEqual(['held', 'held']);
-      expect(logs.at(-1)).toContain('newer readers have joined');
+      expect(logs.at(-1)).toContain('newer readers share');
     },
     TIMEOUT_MS,
   );

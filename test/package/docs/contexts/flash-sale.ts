@@ -1,6 +1,6 @@
 import { Column, Entity, PrimaryColumn, PrimaryGeneratedColumn } from 'typeorm';
 
-export { EntityManager, Item } from './database-writes.js';
+export { EntityManager, Item } from './transaction-checklist.js';
 
 export class Wallet {
   id!: number;

@@ -1,2 +1,2 @@
 export * from './any.js';
-export { EntityManager, Item } from './database-writes.js';
+export { EntityManager, Item } from './transaction-checklist.js';

@@ -4,8 +4,8 @@ import { bindLocks, provideFakeLocks } from 'nestjs-locked/testing';
 import { DataSource } from 'typeorm';
 import { importFrom } from '../../../../support/fencing/open-client.mjs';
 
-const [url, call, innerOptions, outerOptions] = process.argv.slice(2);
-const transactional = await importFrom('clients', 'typeorm-transactional');
+const [packageName, url, call, innerOptions, outerOptions] = process.argv.slice(2);
+const transactional = await importFrom('clients', packageName);
 transactional.initializeTransactionalContext({ storageDriver: 'ASYNC_LOCAL_STORAGE' });
 const dataSource = await new DataSource({ type: 'postgres', url }).initialize();
 transactional.addTransactionalDataSource(dataSource);
