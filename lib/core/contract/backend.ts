@@ -62,6 +62,12 @@ export interface LockBackend {
   /**
    * Requests the key. Always makes one attempt, even if the signal is already aborted.
    *
+   * If a failed request may have had an effect, its error must have `outcome: 'unknown'`. After a transient error with
+   * `outcome: 'not-applied'`, the core can skip `abandon`.
+   *
+   * A backend that wraps another backend must pass on the whole request. A copy such as `{ ...request }` lacks `signal`,
+   * `onQueued` and `onContended`, because they are not own properties.
+   *
    * @throws LockBackendError if the backend is unreachable or rejects the request
    */
   acquire(request: AcquireRequest): Promise<Hold | Busy>;

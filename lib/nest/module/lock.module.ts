@@ -29,6 +29,8 @@ import { ConfigurableModuleClass } from './lock.module-definition.js';
  *
  * - It must not import other modules, except global ones.
  * - If it is global itself, as `MongooseModule.forRoot()` is, import it before `LockModule` in the root module.
+ * - It cannot take locks in `onApplicationShutdown()`, because it shuts down after `LockModule`. Neither can the other
+ *   `imports` of `forRootAsync`, or the modules that they inject from.
  * - A global module, or one that it injects from, can shut down after `LockModule`. Take its last locks in
  *   `beforeApplicationShutdown()`.
  *

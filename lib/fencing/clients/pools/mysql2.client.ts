@@ -13,8 +13,8 @@ import { findDriverPool } from './pool.watcher.js';
 const BEGIN = 'START TRANSACTION';
 
 /**
- * Connects fenced transactions to a pool of `mysql2/promise`. Parallel and late queries, and `release()`, behave as
- * described for `pgTransactions()`.
+ * Connects fenced transactions to a pool of `mysql2/promise`. Parallel and late queries, `release()`, and the view of the
+ * connection behave as described for `pgTransactions()`.
  *
  * The connection returns to the pool after the call has returned, unless the pool has `waitForConnections: false` or a
  * `queueLimit`. If the connection is lost in the meantime, `pool.end()` can reject.

@@ -20,6 +20,9 @@ const ADVICE = `Use only the pool that joinTransactions(pool) returns, or send a
  * A fenced transaction has one connection. Parallel queries on it run one at a time, in the order of their calls, and
  * COMMIT or ROLLBACK follows the last of them. `release()` has no effect on `currentTransaction()`.
  *
+ * The method gets a view of the connection, which is a different object. A `WeakMap` whose keys are the pool's
+ * connections therefore does not contain it.
+ *
  * Await every query. One that is sent on the transaction after its end is refused. If `strict` allows it, a query after
  * a commit runs unfenced and in order, in its own transaction. Late transaction control, `SET`, cursors and streams are
  * always refused.
