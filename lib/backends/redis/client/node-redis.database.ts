@@ -36,22 +36,26 @@ export class NodeRedisDatabaseCheck implements DatabaseCheck {
     while (!this.isConfirmed()) {
       if (!this.#client.isReady) await this.#waitUntilReady();
       const selectCount = this.#selectCount;
-      await this.#passMarker(connection, key);
+      const isFound = await this.#findsMarker(connection, key);
+
+      // A SELECT during the check has made its result out of date.
+      if (selectCount !== this.#selectCount) continue;
+      if (!isFound) throw createDatabaseError(connection, 'database');
       this.#confirmedCount = selectCount;
     }
   }
 
-  async #passMarker(connection: RedisClient, key: string): Promise<void> {
+  async #findsMarker(connection: RedisClient, key: string): Promise<boolean> {
     // An ACL that allows the key by a prefix also allows this name.
     const marker = `${key}:nestjs-locked:${randomUUID()}`;
     await connection.call('set', marker, '1', 'PX', MARKER_TTL_MS);
     const value = await this.#client.sendCommand(['GET', marker]);
     await connection.call('del', marker);
-    if (value !== null) return;
+    if (value !== null) return true;
 
     // A lagging replica lacks the marker too. It rejects this write, so that the call fails as in an outage.
     await this.#client.sendCommand(['DEL', marker]);
-    throw createDatabaseError(connection, 'database');
+    return false;
   }
 
   #waitUntilReady(): Promise<void> {

@@ -1,5 +1,6 @@
 // The connections that the backend opens from the application's client.
 import { once } from 'node:events';
+import { jest } from '@jest/globals';
 import { Test } from '@nestjs/testing';
 import { Redis } from 'ioredis';
 import { LockModule, LockService } from 'nestjs-locked';
@@ -247,4 +248,22 @@ describe('a node-redis client', () => {
 
     expect(subscriptions).toBe(0);
   });
+});
+
+it('grants a lock if a node-redis client has returned to its database during a check that found it elsewhere', async () => {
+  const client = await createClient({ url: server.url }).connect();
+  cleanups.push(() => client.destroy());
+  const locker = createLocker(redis({ client }));
+  await locker.ping();
+  await client.select(2);
+
+  const sendCommand = client.sendCommand.bind(client);
+  jest.spyOn(client, 'sendCommand').mockImplementationOnce(async (command) => {
+    const reply = await sendCommand(command);
+    expect([command[0], reply]).toEqual(['GET', null]);
+    await client.select(0);
+    return reply;
+  });
+
+  expect(await locker.using('order', () => 'done')).toBe('done');
 });
