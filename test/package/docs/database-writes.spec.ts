@@ -6,7 +6,7 @@ import { DataSource } from 'typeorm';
 import { allowWarnings } from '../../support/allow-warnings.js';
 import { readCodeBlocks } from '../../support/manual.js';
 import { until } from '../../support/nest/application.js';
-import { AuditEntry, Backorder, type ShopService, User } from './contexts/transaction-checklist.js';
+import { AuditEntry, Backorder, Delivery, type ShopService, User } from './contexts/transaction-checklist.js';
 import { DATABASE_WRITES, DatabaseShop } from './database-shop.js';
 import { replacePassage } from './import-example.js';
 
@@ -18,7 +18,7 @@ import { BadRequestException, Injectable, NotFoundException, UnauthorizedExcepti
 import { InjectRepository } from '@nestjs/typeorm';
 import { afterCommit, detached, Locked } from 'nestjs-locked';
 import { EntityManager, Repository } from 'typeorm';
-import { AuditEntry, Backorder, User, verifyPassword } from '${resolve('test/package/docs/contexts/transaction-checklist.ts')}';
+import { AuditEntry, Backorder, Delivery, User, verifyPassword } from '${resolve('test/package/docs/contexts/transaction-checklist.ts')}';
 import { Item } from './item.entity.js';
 import { ShopService } from './shop.service.js';
 `;
@@ -41,13 +41,13 @@ async function startService<Service>(code: string, appModule?: Type): Promise<Se
   const exported = await shop.project.importCode<Record<string, Type<Service>>>(IMPORTS + code);
   const [service] = Object.values(exported);
   if (!service) throw new Error('The example exports no class.');
-  const entities = [item, User, Backorder, AuditEntry];
+  const entities = [item, User, Backorder, AuditEntry, Delivery];
   const app = await shop.startInstance({
     providers: [service, shopService],
     entities,
     ...(appModule && { appModule }),
   });
-  await query('TRUNCATE "user", backorder, audit_entry');
+  await query('TRUNCATE "user", backorder, audit_entry, delivery');
   return app.get(service);
 }
 
@@ -86,6 +86,19 @@ describe('the shop', () => {
     await expect(app.get(shopService).sell(1)).rejects.toThrow('refused');
     expect(await readItems()).toEqual([{ stock: 3 }]);
     expect(log).not.toHaveBeenCalled();
+  });
+});
+
+describe('the example of "Microservices" that stores the ID of a message', () => {
+  interface DeliveryService {
+    receive(messageId: string, id: number, count: number): Promise<void>;
+  }
+
+  it('applies each message once, although two instances receive it', async () => {
+    const [code = ''] = await readCodeBlocks('docs/integrations/message-consumers.md', 'Ordering and duplicates');
+    const services = [await startService<DeliveryService>(code), await startService<DeliveryService>(code)];
+    await Promise.all(services.flatMap((service) => ['a', 'b'].map((messageId) => service.receive(messageId, 1, 10))));
+    expect(await readItems()).toEqual([{ stock: 23 }]);
   });
 });
 

@@ -79,7 +79,7 @@ function keyLines(keys: readonly string[]): HTMLElement[] {
 }
 
 function describeSpecialEffect({ role, mode, callers }: Holder): string | undefined {
-  if (role === 'leader') return 'Another candidate takes over. This process then rejoins the election.';
+  if (role === 'leader') return 'Another candidate takes over. This process then enters the election again.';
 
   if (role === 'job') {
     return 'This run is recorded as failed and is not repeated, unless its process is dead. Later ticks run as usual.';

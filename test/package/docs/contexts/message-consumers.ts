@@ -3,6 +3,7 @@ import { type Observable, of } from 'rxjs';
 
 export { lastValueFrom } from 'rxjs';
 export { id } from './any.js';
+export { Delivery, EntityManager, Item } from './transaction-checklist.js';
 
 export class SnippetBase {
   protected readonly client = { send: (_pattern: string, id: string): Observable<string> => of(id) };

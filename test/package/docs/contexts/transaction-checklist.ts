@@ -25,6 +25,11 @@ export class AuditEntry {
   @PrimaryColumn('integer') itemId!: number;
 }
 
+@Entity()
+export class Delivery {
+  @PrimaryColumn('text') messageId!: string;
+}
+
 /** An imitation of a password check. */
 export const verifyPassword = (_user: User, password: string): Promise<boolean> =>
   Promise.resolve(password === 'right');
