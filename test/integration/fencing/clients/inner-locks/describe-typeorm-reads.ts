@@ -237,6 +237,15 @@ export function describeTypeOrmReads(load: () => Library): void {
       expect(polls).toEqual([{ id: 1, select: 7 }]);
     });
 
+    it('include a read of a new entity whose subquery reads no table', async () => {
+      const poll = await afterLock(async (manager) => {
+        await manager.insert('polls', { id: 1 });
+        const builder = manager.createQueryBuilder('polls', 'poll').whereInIds(1);
+        return await builder.addSelect('(SELECT poll.id * 2)', 'doubled').getRawOne();
+      });
+      expect(Number(poll.doubled)).toBe(2);
+    });
+
     it('do not include a read of a new entity whose subquery would miss the lock', async () => {
       const call = afterLock((manager) =>
         manager.save('notes', { id: 2 }).then(() => manager.findBy('notes', { id: 2 })),
