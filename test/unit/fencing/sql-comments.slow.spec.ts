@@ -4,6 +4,7 @@ import { isWrite } from '../../../lib/fencing/transaction/statements/is-write.js
 import { ReplyTracker } from '../../../lib/fencing/transaction/statements/reply.tracker.js';
 import { takesLock } from '../../../lib/fencing/transaction/statements/row-lock.js';
 import { takesSessionLock } from '../../../lib/fencing/transaction/statements/session-lock.js';
+import { readHead } from '../../../lib/fencing/transaction/statements/sql-text.js';
 
 const MISLEADING = "it's (insert into t) from t for update; get_lock(1) pg_advisory_lock(1)";
 const PORTABLE = ['/**/', `/* ${MISLEADING} */`, `-- ${MISLEADING}\n`];
@@ -104,6 +105,13 @@ it.each([
   ['WITH a AS (SELECT "(update now)" FROM t) SELECT * FROM a', false],
 ])('%j is a write: %s', (sql, expected) => {
   expect(isWrite(sql)).toBe(expected);
+});
+
+it('reads only the head of a large write, however long its leading comment is', () => {
+  const values = "('Order #1 -- paid'), ".repeat(10_000);
+  const head = readHead(`/* ${'a '.repeat(10_000)}*/ INSERT/* b */INTO t VALUES ${values} ('')`, 'mysql');
+  expect(head).toMatch(/^INSERT INTO t VALUES \('Order #1 -- paid'\)/);
+  expect(head.length).toBeLessThanOrEqual(1_000);
 });
 
 it('finds a write after a long CTE', () => {

@@ -3,6 +3,8 @@
 
 import type { SqlEngine } from '../../../sql-common/engine.js';
 
+export const HEAD_LENGTH = 1_000;
+
 const DIALECTS = ['postgres', 'mysql', 'sqlite'] as const;
 const COMMENT_DELIMITER = /\/\*|\*\/|--|#/;
 const LEADING_DELIMITER = /^(?:\/\*|\*\/|--|#)/;
@@ -44,6 +46,11 @@ export function removeLeadingComments(sql: string, engine: SqlEngine): string {
 export function removeComments(sql: string, engine: SqlEngine): string {
   if (!COMMENT_DELIMITER.test(sql)) return sql;
   return replaceSpans(sql, engine, (quoted) => quoted);
+}
+
+/** Returns the first words of the SQL without their comments. Megabytes of values may follow them. */
+export function readHead(sql: string, engine: SqlEngine): string {
+  return removeComments(removeLeadingComments(sql, engine).slice(0, HEAD_LENGTH), engine);
 }
 
 /** Replaces each comment and each quoted text with a space. */
