@@ -25,10 +25,10 @@ function run(stages: readonly string[], failingCommand = '') {
 }
 
 describe('.ci/run', () => {
-  it('runs every stage, and prints its time', () => {
+  it('runs every default stage, and prints its time', () => {
     const result = run([]);
-    expect(result).toMatchObject({ status: 0, total: '11 passed, 0 failed' });
-    expect(result.stdout.match(/^\S+ +\d+ min \d\d s {2}passed$/gm)).toHaveLength(11);
+    expect(result).toMatchObject({ status: 0, total: '12 passed, 0 failed' });
+    expect(result.stdout.match(/^\S+ +\d+ min \d\d s {2}passed$/gm)).toHaveLength(12);
   });
 
   it('runs only the named stages', () => {
@@ -40,7 +40,7 @@ describe('.ci/run', () => {
   });
 
   it('continues after another stage has failed', () => {
-    expect(run([], 'test')).toMatchObject({ status: 1, total: '10 passed, 1 failed' });
+    expect(run([], 'test')).toMatchObject({ status: 1, total: '11 passed, 1 failed' });
   });
 
   it.each(['fault', '', 'check test', '*'])('refuses the name %j before it runs anything', (name) => {

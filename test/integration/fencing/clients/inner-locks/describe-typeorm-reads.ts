@@ -241,9 +241,9 @@ export function describeTypeOrmReads(load: () => Library): void {
       const poll = await afterLock(async (manager) => {
         await manager.insert('polls', { id: 1 });
         const builder = manager.createQueryBuilder('polls', 'poll').whereInIds(1);
-        return await builder.addSelect('(SELECT poll.id * 2)', 'doubled').getRawOne();
+        return await builder.addSelect('(SELECT poll.id)', 'copy').getRawOne<object>();
       });
-      expect(Number(poll.doubled)).toBe(2);
+      expect(poll).toMatchObject({ copy: 1 });
     });
 
     it('do not include a read of a new entity whose subquery would miss the lock', async () => {
