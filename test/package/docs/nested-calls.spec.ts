@@ -292,14 +292,14 @@ describe('a call under @UseLock', () => {
   }
 
   it('joins the lease', async () => {
-    const addBonus = await serveController(await readExample('Calls that join without a proof'));
+    const addBonus = await serveController(await readExample('Calls that need no proof'));
     await addBonus();
     expect(listBalances()).toEqual([105, 106]);
     expect(countLeases()).toBe(1);
   });
 
   it('overlaps a handler that does not await it', async () => {
-    const code = replacePassage(await readExample('Calls that join without a proof'), 'await this.', 'void this.');
+    const code = replacePassage(await readExample('Calls that need no proof'), 'await this.', 'void this.');
     const addBonus = await serveController(code);
     // The handler reads first, and gets its result only when the deposit has been stored.
     const gate = delayRead();
