@@ -117,9 +117,11 @@ describe('a quorum of three Redis servers', () => {
       await fixture.server(lost).restart('lost');
       expect(await contender.acquire(createContenderRequest())).toMatchObject({ busy: true });
       await pollUntil('the hold is restored on the server', async () => {
+        // The value does not show that the hold counts this server again, so one more renewal follows it.
+        const isRestored = (await fixture.getLockValue(lost)) === values[0];
         expect(await hold.renew?.(10_000)).not.toBe(false);
         expect(isBusy(await contender.acquire(createContenderRequest()))).toBe(true);
-        return (await fixture.getLockValue(lost)) === values[0];
+        return isRestored;
       });
     }
     expect(await hold.release({ used: 1 })).toBe(true);
