@@ -33,15 +33,20 @@ export class NodeRedisDatabaseCheck implements DatabaseCheck {
   }
 
   async confirm(connection: RedisClient, key: string): Promise<void> {
+    let hasFailed = false;
+
     while (!this.isConfirmed()) {
       if (!this.#client.isReady) await this.#waitUntilReady();
       const selectCount = this.#selectCount;
-      const isFound = await this.#findsMarker(connection, key);
 
-      // A SELECT during the check has made its result out of date.
-      if (selectCount !== this.#selectCount) continue;
-      if (!isFound) throw createDatabaseError(connection, 'database');
-      this.#confirmedCount = selectCount;
+      if (await this.#findsMarker(connection, key)) {
+        this.#confirmedCount = selectCount;
+        continue;
+      }
+
+      // A SELECT during the check may have returned the client to its database, so the check is repeated once.
+      if (hasFailed || selectCount === this.#selectCount) throw createDatabaseError(connection, 'database');
+      hasFailed = true;
     }
   }
 

@@ -267,3 +267,19 @@ it('grants a lock if a node-redis client has returned to its database during a c
 
   expect(await locker.using('order', () => 'done')).toBe('done');
 });
+
+it('refuses a lock if a node-redis client selects another database during every check', async () => {
+  const client = await createClient({ url: server.url }).connect();
+  cleanups.push(() => client.destroy());
+  const locker = createLocker(redis({ client }));
+  await locker.ping();
+  await client.select(2);
+
+  const sendCommand = client.sendCommand.bind(client);
+  jest.spyOn(client, 'sendCommand').mockImplementation(async (command) => {
+    if (command[0] === 'GET') await client.select(3);
+    return await sendCommand(command);
+  });
+
+  await expect(locker.tryAcquire('order')).rejects.toMatchObject(OTHER_DATABASE);
+});
