@@ -250,36 +250,35 @@ describe('a node-redis client', () => {
   });
 });
 
-it('grants a lock if a node-redis client has returned to its database during a check that found it elsewhere', async () => {
-  const client = await createClient({ url: server.url }).connect();
-  cleanups.push(() => client.destroy());
-  const locker = createLocker(redis({ client }));
-  await locker.ping();
-  await client.select(2);
+describe('a SELECT during the check of a node-redis client', () => {
+  async function connectAndLeaveDatabase() {
+    const client = await createClient({ url: server.url }).connect();
+    cleanups.push(() => client.destroy());
+    const locker = createLocker(redis({ client }));
+    await locker.ping();
+    await client.select(2);
+    return { client, locker, sendCommand: client.sendCommand.bind(client) };
+  }
 
-  const sendCommand = client.sendCommand.bind(client);
-  jest.spyOn(client, 'sendCommand').mockImplementationOnce(async (command) => {
-    const reply = await sendCommand(command);
-    expect([command[0], reply]).toEqual(['GET', null]);
-    await client.select(0);
-    return reply;
+  it('allows the lock if it returns the client to its database', async () => {
+    const { client, locker, sendCommand } = await connectAndLeaveDatabase();
+    jest.spyOn(client, 'sendCommand').mockImplementationOnce(async (command) => {
+      const reply = await sendCommand(command);
+      expect([command[0], reply]).toEqual(['GET', null]);
+      await client.select(0);
+      return reply;
+    });
+
+    expect(await locker.using('order', () => 'done')).toBe('done');
   });
 
-  expect(await locker.using('order', () => 'done')).toBe('done');
-});
+  it('does not delay the refusal if every check meets another one', async () => {
+    const { client, locker, sendCommand } = await connectAndLeaveDatabase();
+    jest.spyOn(client, 'sendCommand').mockImplementation(async (command) => {
+      if (command[0] === 'GET') await client.select(3);
+      return await sendCommand(command);
+    });
 
-it('refuses a lock if a node-redis client selects another database during every check', async () => {
-  const client = await createClient({ url: server.url }).connect();
-  cleanups.push(() => client.destroy());
-  const locker = createLocker(redis({ client }));
-  await locker.ping();
-  await client.select(2);
-
-  const sendCommand = client.sendCommand.bind(client);
-  jest.spyOn(client, 'sendCommand').mockImplementation(async (command) => {
-    if (command[0] === 'GET') await client.select(3);
-    return await sendCommand(command);
+    await expect(locker.tryAcquire('order')).rejects.toMatchObject(OTHER_DATABASE);
   });
-
-  await expect(locker.tryAcquire('order')).rejects.toMatchObject(OTHER_DATABASE);
 });
