@@ -237,13 +237,13 @@ export function describeTypeOrmReads(load: () => Library): void {
       expect(polls).toEqual([{ id: 1, select: 7 }]);
     });
 
-    it('include a read of a new entity whose subquery reads no table', async () => {
-      const poll = await afterLock(async (manager) => {
+    it('do not include a read of a new entity whose subquery has no FROM, but could call a stored function', async () => {
+      const call = afterLock(async (manager) => {
         await manager.insert('polls', { id: 1 });
         const builder = manager.createQueryBuilder('polls', 'poll').whereInIds(1);
         return await builder.addSelect('(SELECT poll.id)', 'copy').getRawOne<object>();
       });
-      expect(poll).toMatchObject({ copy: 1 });
+      await expect(call).rejects.toMatchObject(OLD_SNAPSHOT);
     });
 
     it('do not include a read of a new entity whose subquery would miss the lock', async () => {
