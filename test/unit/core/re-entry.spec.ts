@@ -59,7 +59,7 @@ describe('reentrancy', () => {
     expect(await ended[1]!.release()).toEqual({ released: false, reason: 'expired' });
   });
 
-  test('F13: acquires the key again instead of joining a released outer lease', async () => {
+  test('F13: acquires the key again instead of sharing a released outer lease', async () => {
     const { locker } = fixture;
     const [first, second] = await locker.using('k', async (outer) => {
       await outer.release();
@@ -69,7 +69,7 @@ describe('reentrancy', () => {
     expect(await fixture.countLeaks()).toEqual(NO_LEAKS);
   });
 
-  test('F13: neither joins nor replaces a lost lease at any depth', async () => {
+  test('F13: neither shares nor replaces a lost lease at any depth', async () => {
     const { locker } = fixture;
     const tokens: bigint[] = [];
     const error = await failure(
@@ -134,7 +134,7 @@ describe('reentrancy', () => {
     });
   });
 
-  test('a Locker does not join the leases of another Locker', async () => {
+  test('a Locker does not share the leases of another Locker', async () => {
     const other = fixture.createLocker();
     await fixture.locker.using('k', async () => {
       expect(await failure(other.using('k', { wait: 0 }, () => 'never'))).toMatchObject({ code: 'LOCK_BUSY' });

@@ -17,7 +17,7 @@ export const userFaults: readonly Fault[] = [
   scenarioFault('F05', 'throws', 'the callback throws'),
   scenarioFault('F06', 'releases-twice', 'a lease is released several times, concurrently and later'),
   scenarioFault('F07', 'aborts', 'callers abort while they wait'),
-  scenarioFault('F13', 'joins', 'concurrent reentrant calls lock a key that their caller holds'),
+  scenarioFault('F13', 'shares', 'concurrent reentrant calls lock a key that their caller holds'),
   {
     ...scenarioFault('F65', 'never-settles', 'the callback never settles, and maxHold ends the lease'),
     isHarmless: false,

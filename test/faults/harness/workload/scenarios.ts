@@ -91,7 +91,7 @@ export const SCENARIOS: Record<Exclude<Scenario, 'plain'>, ScenarioRunner> = {
    * Concurrent reentrant calls must share the outer lease, one at a time. A nested `acquire()` would deadlock and must
    * reject.
    */
-  async joins(call, locks, { waitMs }) {
+  async shares(call, locks, { waitMs }) {
     call.recordRequest(waitMs);
     await locks.locker.using(call.key, { onLost: 'return' }, async (outer) => {
       let running = 0;
@@ -112,7 +112,7 @@ export const SCENARIOS: Record<Exclude<Scenario, 'plain'>, ScenarioRunner> = {
             call.reportViolation(`a reentrant call rejected: ${String(result.reason)}`);
         }
         if (results.every(({ status }) => status === 'fulfilled')) {
-          if (ran === results.length) call.recordScenario('joins');
+          if (ran === results.length) call.recordScenario('shares');
           else call.reportViolation(`only ${ran} of ${results.length} reentrant calls ran`);
         }
         const nested = await locks.locker.acquire(call.key).catch((error: unknown) => error);

@@ -24,7 +24,7 @@ export type Scenario =
   | 'permits'
   | 'throws'
   | 'releases-twice'
-  | 'joins'
+  | 'shares'
   | 'never-settles'
   | 'hangs';
 
