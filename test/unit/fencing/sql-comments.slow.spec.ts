@@ -114,6 +114,20 @@ it('reads only the head of a large write, however long its leading comment is', 
   expect(head.length).toBeLessThanOrEqual(1_000);
 });
 
+it.each([
+  ['a long comment before SET', `UPDATE t /* ${'a '.repeat(10_000)}*/ SET s = s + 1`, 'UPDATE t   SET s = s + 1'],
+  ['many short comments', `UPDATE t${'/* a */'.repeat(500)}SET s = s + 1`, `UPDATE t${' '.repeat(500)}SET s = s + 1`],
+])('finds the head of a write with %s', (_, sql, expected) => {
+  expect(readHead(sql, 'postgres')).toBe(expected);
+});
+
+it.each(['postgres', 'mysql'] as const)('never ends the head of a write with half a delimiter on %s', (engine) => {
+  for (let length = 950; length < 4_050; length++) {
+    const sql = `UPDATE t SET s = s /*${'a'.repeat(length)}*/ -- b\n WHERE id = 1`;
+    expect(readHead(sql, engine)).toMatch(/^UPDATE t SET s = s +WHERE id = 1$/);
+  }
+});
+
 it('finds a write after a long CTE', () => {
   const values = "('(insert here)'), ".repeat(1_000);
   expect(isWrite(`WITH a AS (VALUES ${values} ('')) /* last */ INSERT INTO t TABLE a`)).toBe(true);

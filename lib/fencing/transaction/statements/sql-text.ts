@@ -50,7 +50,13 @@ export function removeComments(sql: string, engine: SqlEngine): string {
 
 /** Returns the first words of the SQL without their comments. Megabytes of values may follow them. */
 export function readHead(sql: string, engine: SqlEngine): string {
-  return removeComments(removeLeadingComments(sql, engine).slice(0, HEAD_LENGTH), engine);
+  const rest = removeLeadingComments(sql, engine);
+
+  for (let length = 2 * HEAD_LENGTH; ; length *= 2) {
+    const code = removeComments(rest.slice(0, length), engine);
+    // The last character can be half of a comment's delimiter, so it must lie beyond the head.
+    if (code.length > HEAD_LENGTH || length >= rest.length) return code.slice(0, HEAD_LENGTH);
+  }
 }
 
 /** Replaces each comment and each quoted text with a space. */
