@@ -365,6 +365,28 @@ describe('a publisher without a lease or a transaction', () => {
 
     expect(handled).toEqual([1]);
   });
+
+  it('stops waiting after 45 s in an outage that began while another process held the key', async () => {
+    const backend = memory();
+    const outage = new LockBackendError('down', { outcome: 'not-applied' });
+    const acquire = jest.spyOn(backend, 'acquire').mockRejectedValue(outage);
+    acquire.mockImplementationOnce(async (request) => {
+      request.onQueued?.();
+      await sleep(1_500);
+      throw outage;
+    });
+    await start({ backend });
+
+    const selling = publish('sold', { id: 1 });
+    await advance(44_900);
+    expect(selling.outcome).toBe('pending');
+    await advance(400);
+    expect(selling.outcome).toEqual([undefined]);
+    acquire.mockRestore();
+    await advance(2_000);
+
+    expect(handled).toEqual([1]);
+  });
 });
 
 it('rejects after 15 s in a transaction, which the object in a large payload imitates', async () => {
