@@ -1,5 +1,5 @@
 import type { CallOptions } from '../../../../lib/core/index.js';
-import { delayRequest } from '../../../support/core/faulty-backend.js';
+import { delayRequest, pause } from '../../../support/core/faulty-backend.js';
 import { gate, watch } from '../../../support/core/fixture.js';
 import { Fleet, type Process, VISIBLE_MS } from './fleet.js';
 
@@ -122,6 +122,33 @@ describe('revoke()', () => {
     holder.backend.next.replaceMark = [conflict, conflict];
     expect(await revoke('a', id)).toMatchObject({ outcome: 'revoked' });
   });
+
+  test.each([0, 400])(
+    'answers `revoked` if the holder stops just after the last poll, and confirms %i ms later',
+    async (delayMs) => {
+      const lease = await holdUntilAborted('a', {});
+      const { id } = await findHolder('a');
+      const lastCheck = gate();
+
+      holder.backend.always.readMark = async (apply) => {
+        await lastCheck.opened;
+        holder.backend.always.replaceMark = delayRequest(delayMs);
+        return await apply();
+      };
+      holder.backend.always.replaceMark = holder.backend.always.readMark;
+
+      const inspect = fleet.real.inspect.bind(fleet.real);
+      const pollsEndAt = fleet.clock.mono() + 2_500;
+      fleet.real.inspect = async (key) => {
+        if (fleet.clock.mono() < pollsEndAt) return await inspect(key);
+        lastCheck.open();
+        while (lease.state === 'held') await pause(fleet.clock, 10);
+        return await inspect(key);
+      };
+
+      expect(await revoke('a', id)).toMatchObject({ outcome: 'revoked', freeInMs: 0 });
+    },
+  );
 
   test.each([1_000, 16_000])(
     'answers `notHeld` for many permits that have just ended, with marks of %i characters',
