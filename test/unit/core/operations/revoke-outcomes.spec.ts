@@ -1,3 +1,4 @@
+import { jest } from '@jest/globals';
 import type { CallOptions } from '../../../../lib/core/index.js';
 import { delayRequest, pause } from '../../../support/core/faulty-backend.js';
 import { gate, watch } from '../../../support/core/fixture.js';
@@ -121,6 +122,23 @@ describe('revoke()', () => {
     const conflict = () => Promise.resolve(false as never);
     holder.backend.next.replaceMark = [conflict, conflict];
     expect(await revoke('a', id)).toMatchObject({ outcome: 'revoked' });
+  });
+
+  test('answers `notHeld` if the holder finishes, stalls beyond the last poll, and then frees its slot', async () => {
+    const call = holder.hold('a');
+    const { id } = await findHolder('a');
+    const { marks } = fleet.real;
+    const replace = jest.spyOn(marks, 'replace');
+    const revoking = operator.locks.revoke('a', { id, reason: 'stuck' });
+    await fleet.clock.advance(10);
+    const [slotKey = '', , text] = replace.mock.calls.find((args) => args[2].includes('stuck')) ?? [];
+    call.finish();
+    await fleet.clock.advance(0);
+    holder.disconnect();
+    await fleet.clock.advance(3_200);
+    // Imitates the shutdown of the holder.
+    expect(await marks.replace(slotKey, text, 'gone', 0)).toBe(true);
+    expect([(await fleet.finish(revoking)).outcome, call.result.state]).toEqual(['notHeld', 'done']);
   });
 
   test.each([0, 400])(
