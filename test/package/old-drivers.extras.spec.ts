@@ -44,7 +44,7 @@ describe('the packed tarball, in an application with old drivers', () => {
     ],
     [
       'zookeeper://127.0.0.1:1',
-      'node-zookeeper-client 1.1.1 is installed, but nestjs-locked requires exactly 1.1.3. Install a supported version of node-zookeeper-client.',
+      'node-zookeeper-client 1.1.1 is installed, but nestjs-locked requires exactly 1.2.1 or 1.1.3. Install a supported version of node-zookeeper-client.',
     ],
   ] as const;
 

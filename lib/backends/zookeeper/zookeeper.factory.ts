@@ -7,7 +7,7 @@ import { openZookeeper, type ZookeeperLockOptions } from './zookeeper.options.js
  * Curator's InterProcessMutex on the same path. Requires the package `node-zookeeper-client`.
  *
  * @throws LockOptionsError if an option is missing, unknown or invalid
- * @throws LockBackendError if the installed version of `node-zookeeper-client` is not 1.1.3
+ * @throws LockBackendError if the installed version of `node-zookeeper-client` is neither 1.2.1 nor 1.1.3
  */
 export function zookeeper(options: ZookeeperLockOptions): LockBackend {
   return openZookeeper(options, client.createClient);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { LockBackendError, LockOptionsError } from '../contract/errors.js';
 
 /** The driver versions that a backend supports. */
-export type VersionRequirement = { readonly minimum: string } | { readonly exact: string };
+export type VersionRequirement = { readonly minimum: string } | { readonly exact: readonly string[] };
 
 /**
  * Checks the installed version of a driver at run time. Version ranges in package.json cannot do this: npm refuses to
@@ -16,9 +16,11 @@ export type VersionRequirement = { readonly minimum: string } | { readonly exact
 export function checkDriverVersion(name: string, requirement: VersionRequirement, backend: string): void {
   const version = readInstalledVersion(name);
   if (version === undefined) return;
-  const isSupported = 'exact' in requirement ? version === requirement.exact : !isOlder(version, requirement.minimum);
+  const isSupported =
+    'exact' in requirement ? requirement.exact.includes(version) : !isOlder(version, requirement.minimum);
   if (isSupported) return;
-  const supportedVersions = 'exact' in requirement ? `exactly ${requirement.exact}` : `${requirement.minimum} or newer`;
+  const supportedVersions =
+    'exact' in requirement ? `exactly ${requirement.exact.join(' or ')}` : `${requirement.minimum} or newer`;
   throw new LockBackendError(
     `${name} ${version} is installed, but nestjs-locked requires ${supportedVersions}. Install a supported version of ${name}.`,
     {

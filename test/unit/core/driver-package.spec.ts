@@ -18,8 +18,10 @@ describe('checkDriverVersion', () => {
   });
 
   it('rejects a newer version when an exact version is required', () => {
-    expect(() => checkDriverVersion('ms', { exact: '2.1.3' }, 'zookeeper')).not.toThrow();
-    expect(() => checkDriverVersion('ms', { exact: '2.1.2' }, 'zookeeper')).toThrow('requires exactly 2.1.2.');
+    expect(() => checkDriverVersion('ms', { exact: ['2.2.0', '2.1.3'] }, 'zookeeper')).not.toThrow();
+    expect(() => checkDriverVersion('ms', { exact: ['2.1.2', '2.0.0'] }, 'zookeeper')).toThrow(
+      'requires exactly 2.1.2 or 2.0.0.',
+    );
   });
 
   it('skips the check when the version cannot be read, as in a bundle', () => {
