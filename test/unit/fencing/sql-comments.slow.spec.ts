@@ -128,6 +128,13 @@ it.each(['postgres', 'mysql'] as const)('never ends the head of a write with hal
   }
 });
 
+it('does not read half a delimiter as a minus sign if it is the last character of the head', () => {
+  for (let length = 950; length < 1_050; length++) {
+    const sql = `UPDATE t SET s = s/*${'a'.repeat(length)}*/${' '.repeat(980)}-- b\n WHERE id = 1`;
+    expect(readHead(sql, 'postgres').trimEnd()).toBe('UPDATE t SET s = s');
+  }
+});
+
 it('finds a write after a long CTE', () => {
   const values = "('(insert here)'), ".repeat(1_000);
   expect(isWrite(`WITH a AS (VALUES ${values} ('')) /* last */ INSERT INTO t TABLE a`)).toBe(true);

@@ -1,6 +1,6 @@
 import { jest } from '@jest/globals';
 import type { CallOptions } from '../../../../lib/core/index.js';
-import { delayRequest, pause } from '../../../support/core/faulty-backend.js';
+import { delayRequest, type Fault, pause } from '../../../support/core/faulty-backend.js';
 import { gate, watch } from '../../../support/core/fixture.js';
 import { Fleet, type Process, VISIBLE_MS } from './fleet.js';
 
@@ -148,12 +148,13 @@ describe('revoke()', () => {
       const { id } = await findHolder('a');
       const lastCheck = gate();
 
-      holder.backend.always.readMark = async (apply) => {
+      const waitForLastCheck: Fault = async (apply) => {
         await lastCheck.opened;
         holder.backend.always.replaceMark = delayRequest(delayMs);
         return await apply();
       };
-      holder.backend.always.replaceMark = holder.backend.always.readMark;
+      holder.backend.always.readMark = waitForLastCheck;
+      holder.backend.always.replaceMark = waitForLastCheck;
 
       const inspect = fleet.real.inspect.bind(fleet.real);
       const pollsEndAt = fleet.clock.mono() + 2_500;
