@@ -3,7 +3,7 @@
 // test/backends.mjs has the specs of `test:all -- --backend <name>`.
 import { prepareProjects } from './requirements/prepare-projects.ts';
 import { buildForTests } from './support/build.ts';
-import { type JestRun, runJest } from './support/jest-run.ts';
+import { findSelectedProjects, type JestRun, runJest } from './support/jest-run.ts';
 import { testInCopy, testSeparately } from './support/other-versions.ts';
 import type { ProjectName } from './support/projects.ts';
 import { Report } from './support/report.ts';
@@ -14,6 +14,7 @@ import {
   planJestRuns,
   readTestOptions,
   selectProjects,
+  separatesSelectedSpecs,
   splitIntoParts,
   type TestOptions,
 } from './support/test-options.ts';
@@ -29,6 +30,9 @@ interface Part extends TestOptions {
 /** Returns what to run here. Only a plain `npm test` may leave any out. */
 async function prepare(options: TestOptions, env: NodeJS.ProcessEnv): Promise<Part> {
   const projects = selectProjects(options);
+  if (separatesSelectedSpecs(options)) {
+    return { ...options, projects: await findSelectedProjects(options.jestArgs, projects), notes: [] };
+  }
   // Jest's global setup knows which of the projects the user's selection leaves.
   if (options.selectsSpecs) return { ...options, projects, notes: [] };
   const isPlain = options.command === 'test' && options.project === undefined && options.selection === '';

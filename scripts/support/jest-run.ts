@@ -2,8 +2,9 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { readJson } from './manifest.ts';
-import { run } from './run.ts';
-import { ROOT } from './script.ts';
+import { findProject, type ProjectName } from './projects.ts';
+import { capture, run } from './run.ts';
+import { ROOT, ScriptError } from './script.ts';
 import { seconds } from './stage.ts';
 
 export interface TestResult {
@@ -37,6 +38,15 @@ export interface JestRun {
   /** Missing if Jest was interrupted. */
   readonly results: JestResults | undefined;
   readonly retries?: string[];
+}
+
+/** Returns those of `projects` in which the arguments for Jest select a spec. */
+export async function findSelectedProjects(args: string[], projects: ProjectName[]): Promise<ProjectName[]> {
+  const env = { LOCKED_PROJECTS: projects.join(',') };
+  const specs = JSON.parse(await capture('jest', [...args, '--listTests', '--json'], { env })) as string[];
+  if (specs.length === 0) throw new ScriptError(`No spec matches ${args.join(' ')}.`);
+  const selected = new Set(specs.map((spec) => findProject(relative(ROOT, spec))));
+  return projects.filter((name) => selected.has(name));
 }
 
 /** Runs Jest in the foreground, and returns what `evaluateRun()` needs. */

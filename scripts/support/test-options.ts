@@ -132,13 +132,18 @@ export function selectProjects({ command, project, only, selectsSpecs }: TestOpt
   return found;
 }
 
+/** Whether the serial specs among those that Jest selects get a run of their own. A name filter could leave it empty. */
+export function separatesSelectedSpecs({ command, project, selectsSpecs, filtersByName }: TestOptions): boolean {
+  return command === 'test:all' && selectsSpecs && project === undefined && !filtersByName;
+}
+
 /** Returns the name, the arguments and the projects of each Jest run: one for the parallel projects, and one for the serial ones. */
-export function planJestRuns(
-  projects: ProjectName[],
-  { command, project, selectsSpecs, jestArgs }: TestOptions,
-): PlannedRun[] {
+export function planJestRuns(projects: ProjectName[], options: TestOptions): PlannedRun[] {
+  const { command, project, selectsSpecs, jestArgs } = options;
   // Either run could be empty, because it is Jest that selects the specs.
-  if (selectsSpecs && project === undefined) return [{ name: 'specs', args: jestArgs, projects }];
+  if (selectsSpecs && project === undefined && !separatesSelectedSpecs(options)) {
+    return [{ name: 'specs', args: jestArgs, projects }];
+  }
 
   const serial = projects.filter((name) => isSerial(name, command === 'test:all'));
   const parallel = projects.filter((name) => !serial.includes(name));

@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
+import { findSelectedProjects } from '../../../scripts/support/jest-run.ts';
 import { DEPENDENT_SPECS } from '../../../scripts/support/newest-packages.ts';
 import {
   findProject,
@@ -53,6 +54,17 @@ describe('the Jest projects', () => {
 
   it('each have a job in full.yml', () => {
     expect(readMatrix('full.yml', 'project')).toEqual(PROJECT_NAMES);
+  });
+});
+
+describe('the projects of selected specs', () => {
+  it('are only those with a matching spec', async () => {
+    const patterns = ['backends/memory.spec', 'burst.mongodb', 'sample-app/'];
+    expect(await findSelectedProjects(patterns, ['main', 'timing', 'mongodb'])).toEqual(['main', 'mongodb']);
+  });
+
+  it('must not be empty', async () => {
+    await expect(findSelectedProjects(['no-such-spec'], ['main'])).rejects.toThrow('No spec matches no-such-spec.');
   });
 });
 

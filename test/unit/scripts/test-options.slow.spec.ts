@@ -66,6 +66,18 @@ describe('the Jest runs of a command', () => {
     expect(serial).toBe('--maxWorkers=1 in timing');
   });
 
+  it('keep the serial specs apart in a full run of selected specs, as in test:newest', () => {
+    const options = read('--all test/integration/backends/ -w 3');
+    expect(planJestRuns(['main', 'slow', 'mongodb'], options)).toEqual([
+      { name: 'specs', args: ['test/integration/backends/', '-w', '3'], projects: ['main', 'slow'] },
+      { name: 'serial specs', args: ['test/integration/backends/', '--maxWorkers=1'], projects: ['mongodb'] },
+    ]);
+  });
+
+  it('are one in a full run with a name filter, which could leave either run without a test', () => {
+    expect(plan('--all -t renews')).toEqual([expect.stringMatching(/^-t renews in main .* mongodb /)]);
+  });
+
   it("keep the serial specs of a version apart, and need only the projects of that version's specs", () => {
     expect(plan('--only mikro-orm-7.1')).toEqual(['clients/mikro-orm/branches in slow']);
     expect(plan('--only nestjs-11')[1]).toMatch(/ --maxWorkers=1 in mongodb cassandra extras$/);
