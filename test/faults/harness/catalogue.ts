@@ -61,7 +61,7 @@ export const SEPARATE_SPECS: readonly SeparateSpecs[] = [
     description: 'the server is configured to evict keys',
     specs: { redis: 'test/integration/backends/redis/redis-startup-checks.slow.spec.ts' },
   },
-  { id: 'F52', specs: { sqlite: 'test/faults/sqlite/sqlite-busy.spec.ts' } },
+  { id: 'F52', specs: { sqlite: 'test/faults/sqlite/sqlite-busy.timing.spec.ts' } },
   {
     id: 'F60',
     description: 'thousands of waiters on one key give up',
