@@ -1,8 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setImmediate } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { ContextSlot } from '../../../lib/core/async-context/context-slot.js';
+import { findSurvivors } from '../../support/collect-garbage.js';
 
 const [first, second] = [new ContextSlot<unknown>(), new ContextSlot<unknown>()];
 const read = (): unknown[] => [first.getStore(), second.getStore()];
@@ -33,10 +32,6 @@ it('restores the outer value after an error', () => {
 it('does not keep a replaced value alive', async () => {
   const outer = new WeakRef({});
   const resume = first.run(outer.deref(), () => first.run('inner', () => AsyncLocalStorage.snapshot()));
-  // A WeakRef keeps its target until the current task ends.
-  await setImmediate();
-  setFlagsFromString('--expose-gc');
-  (runInNewContext('gc') as () => void)();
-  expect(outer.deref()).toBeUndefined();
+  expect(await findSurvivors([outer])).toHaveLength(0);
   expect(resume(read)).toEqual(['inner', undefined]);
 });

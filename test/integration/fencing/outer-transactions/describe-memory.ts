@@ -1,6 +1,6 @@
 // What a long transaction of the application keeps in memory before it ends.
 import { setImmediate } from 'node:timers/promises';
-import { collectGarbage } from '../../../support/fencing/mikro-orm/collect-garbage.js';
+import { collectGarbage } from '../../../support/collect-garbage.js';
 import { DECLINED, deposit, useApplication } from './application.fixture.js';
 import type { Client, Transaction } from './clients.fixture.js';
 

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { EntityManager, FlushEventArgs } from '@mikro-orm/postgresql';
 import * as fc from 'fast-check';
 import { startApplication } from '../../../../support/fencing/mikro-orm/application.fixture.js';
-import { collectGarbage } from '../../../../support/fencing/mikro-orm/collect-garbage.js';
+import { collectGarbage } from '../../../../support/collect-garbage.js';
 import type { Driver, Version } from '../../../../support/fencing/mikro-orm/versions.fixture.js';
 import { anyKeyOf } from './any-key-of.js';
 import { openOrders, type Order, RESET, TABLES } from './orders.fixture.js';

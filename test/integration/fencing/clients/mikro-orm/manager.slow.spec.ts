@@ -3,7 +3,7 @@ import { jest } from '@jest/globals';
 import type { EntityManager, EntitySchema, TransactionEventArgs } from '@mikro-orm/postgresql';
 import { captureWarnings } from '../../../../support/capture-warnings.js';
 import { MYSQL_ENGINES, useBank } from '../../../../support/fencing/bank.fixture.js';
-import { collectGarbage } from '../../../../support/fencing/mikro-orm/collect-garbage.js';
+import { collectGarbage } from '../../../../support/collect-garbage.js';
 import { getClientName, MAJOR_VERSIONS } from '../../../../support/fencing/mikro-orm/versions.fixture.js';
 import type { OpenClient } from '../../../../support/fencing/open-client.mjs';
 import { Gate } from '../../../../support/gate.js';

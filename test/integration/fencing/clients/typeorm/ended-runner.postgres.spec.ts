@@ -1,9 +1,7 @@
-import { setImmediate } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import type { DataSource, EntityManager } from 'typeorm';
 import { fencedTransaction } from '../../../../../lib/backends/typeorm/index.js';
 import { UnitOfWork } from '../../../../../lib/fencing/transaction/scope/unit-of-work.js';
+import { findSurvivors } from '../../../../support/collect-garbage.js';
 import { createLocker, createStock, FencingFixture } from '../../../../support/fencing/fencing.fixture.js';
 
 describe('the query runner of an ended transaction', () => {
@@ -22,11 +20,7 @@ describe('the query runner of an ended transaction', () => {
       Promise.resolve({ manager, unit: new WeakRef(UnitOfWork.current() as UnitOfWork) });
     const { manager, unit } = await createLocker().using(key, (lease) => fencedTransaction(dataSource, lease, keep));
 
-    await setImmediate();
-    setFlagsFromString('--expose-gc');
-    (runInNewContext('gc') as () => void)();
-
-    expect(unit.deref()).toBeUndefined();
+    expect(await findSurvivors([unit])).toHaveLength(0);
     await expect(manager.queryRunner?.query('SELECT 1')).rejects.toMatchObject({ code: 'LOCK_USAGE' });
   });
 });
