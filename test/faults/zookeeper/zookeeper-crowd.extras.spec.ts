@@ -1,6 +1,5 @@
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { isLockError } from '../../../lib/core/contract/errors.js';
+import { collectGarbage } from '../../support/collect-garbage.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { ZookeeperFixture } from '../../support/fixtures/zookeeper.fixture.js';
 import { timeoutForRounds, rounds } from '../../support/rounds.js';
@@ -11,11 +10,9 @@ const PROCESSES = 3;
 const CALLERS = { aborted: 50, served: 25, killed: 25 };
 const OPTIONS = { lease: 10_000, wait: 120_000 };
 
-/** Returns the heap size after a garbage collection. V8 only exposes `gc` if the flag is set. */
+/** Returns the heap size after a garbage collection. */
 function heapUsed(): number {
-  setFlagsFromString('--expose-gc');
-  const collect = runInNewContext('gc') as () => void;
-  collect();
+  collectGarbage();
   return process.memoryUsage().heapUsed;
 }
 
