@@ -116,6 +116,28 @@ describe('revoke()', () => {
     expect([(await fleet.finish(revoking)).outcome, call.result.state]).toEqual(['notHeld', 'done']);
   });
 
+  test('answers `notHeld` whenever a holder that has finished normally closes its Locker', async () => {
+    const outcomes = new Set<string>();
+
+    // The range includes the moment between the heartbeat that declines the command and the next poll.
+    for (let closeAfterMs = 0; closeAfterMs <= 1_200; closeAfterMs += 20) {
+      fleet = new Fleet();
+      [holder, operator] = [fleet.start('holder'), fleet.start('operator')];
+      const call = holder.hold('a');
+      const { id } = await findHolder('a');
+      await fleet.clock.advance(30);
+      const revoking = operator.locks.revoke('a', { id, reason: 'stuck' });
+      await fleet.clock.advance(10);
+      call.finish();
+      await fleet.clock.advance(closeAfterMs);
+      const closing = holder.locks.close();
+      outcomes.add(`${(await fleet.finish(revoking)).outcome}, ${call.result.state}`);
+      await fleet.finish(closing);
+    }
+
+    expect([...outcomes]).toEqual(['notHeld, done']);
+  });
+
   test('answers `revoked` if the holder stops at once, and then reads the command a second time', async () => {
     await holdUntilAborted('a', {});
     const { id } = await findHolder('a');
