@@ -92,6 +92,13 @@ describe('errors', () => {
     expect(message).toMatch(/^The lock was lost: .* Further writes may conflict/);
   });
 
+  test('only the errors that a flood of calls can cause advise smaller groups', () => {
+    const advice = 'groups that are smaller than the pool';
+    expect(new core.LockQuotaError('callers', 5, {}).message).toContain(advice);
+    expect(new core.LockLostError('maxHold', {}).message).toContain(advice);
+    expect(new core.LockLostError('expired', {}).message).not.toContain(advice);
+  });
+
   test('the stack names the key and the backend only if they are given', () => {
     const getStackHeader = (context: core.LockErrorContext): string | undefined =>
       new core.LockShutdownError(context).stack?.split('\n')[0];

@@ -1,9 +1,9 @@
 import type { QueryRunner } from 'typeorm';
-import { LockBackendError, type LockErrorContext } from '../../../core/contract/errors.js';
+import { LockBackendError, type LockErrorContext, RUN_IN_GROUPS } from '../../../core/contract/errors.js';
 import { startWatchdog } from '../../../core/time/watchdog.js';
 import { getDataSource } from './data-source.js';
 
-/** Longer than any normal wait on a busy pool. */
+/** Also ends a wait in a queue that still moves, so that an overloaded pool does not keep every caller's key locked. */
 const CONNECT_TIMEOUT_MS = 30_000;
 const POLL_INTERVAL_MS = 250;
 /** The messages with which this file, pg and mysql2 report that no connection of the pool became free. */
@@ -60,8 +60,9 @@ export function connectFromPool(
 function toConnectError(cause: Error, context: LockErrorContext): Error {
   if (!(cause instanceof Error) || 'code' in cause) return cause;
   const message = POOL_EXHAUSTED.test(cause.message)
-    ? "No connection became available in the DataSource's pool, probably because open transactions hold them all. " +
-      'Acquire the lock outside other transactions, or increase `poolSize`.'
+    ? "No connection became available in the DataSource's pool in time. " +
+      `${RUN_IN_GROUPS} If this call is inside another transaction, acquire the lock outside it. ` +
+      'Otherwise look for slow transactions, or increase `poolSize`.'
     : 'The DataSource could not open a connection. Check that the database, and any proxy in front of it, accepts ' +
       "connections, and see the error's `cause`.";
   return new LockBackendError(message, { ...context, outcome: 'not-applied', transient: true, cause });

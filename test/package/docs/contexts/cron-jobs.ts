@@ -18,6 +18,11 @@ const options = {
 
 export class SnippetBase {
   @InjectRepository(Item) protected readonly items!: Repository<Item>;
+
+  protected readonly billing = {
+    listUnbilled: (): Promise<number[]> => Promise.resolve([1, 2, 3]),
+    bill: (_id: number): Promise<void> => Promise.resolve(),
+  };
 }
 
 /** The imports of the test module in which a snippet's methods run. */

@@ -27,6 +27,7 @@ import {
   type TestDatabase,
 } from './rule.js';
 import { POSTGRES_RULES, readPooledSettings, SQL_RULES } from './sql.rules.js';
+import { START_RULES } from './start.rules.js';
 import { TIMER_RULES } from './timer.rules.js';
 
 // Postgres.js prints the server's notices, and Sequelize a failed COMMIT.
@@ -40,7 +41,7 @@ const isOnSqlServer = (subject: AnySubject): subject is SqlSubject => 'query' in
 export function describeFencedTransaction(subject: AnySubject): void {
   describe(`a fenced transaction with ${subject.name} on ${subject.database.engine}`, () => {
     // With one connection, a rule hangs if an earlier one has not released it.
-    const rules = { ...COMMIT_RULES, ...FENCE_RULES, ...CALL_RULES, ...BATCH_RULES };
+    const rules = { ...COMMIT_RULES, ...FENCE_RULES, ...START_RULES, ...CALL_RULES, ...BATCH_RULES };
     if (isOnSqlServer(subject)) {
       const { database } = subject;
       const ofEngine = database.engine === 'postgres' ? { ...POSTGRES_RULES, ...POSTGRES_BATCH_RULES } : MYSQL_RULES;

@@ -223,7 +223,11 @@ describe.each(['Prisma', 'Prisma 6'])('the errors of %s', (name) => {
         count === 0
           ? run(() => client.read(1), { on })
           : (client.transactions.transaction(() => occupy(count - 1)) as Promise<unknown>);
-      await expect(occupy(POOL_SIZE)).rejects.toMatchObject({ code: 'LOCK_BACKEND', transient: true });
+      await expect(occupy(POOL_SIZE)).rejects.toMatchObject({
+        code: 'LOCK_BACKEND',
+        transient: true,
+        message: expect.stringContaining('smaller than the pool'),
+      });
     });
 
   it('reports an unreachable database as transient', async () => {

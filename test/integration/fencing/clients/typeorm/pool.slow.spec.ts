@@ -32,7 +32,9 @@ describe.each(POOLS)('a fenced transaction on an exhausted %s pool', (engine, ex
     );
     await expect(work).rejects.toMatchObject(expected);
     if (engine === 'postgres')
-      await expect(work).rejects.toThrow(/No connection became available in the DataSource's pool/);
+      await expect(work).rejects.toThrow(
+        /No connection became available in the DataSource's pool.*smaller than the pool/,
+      );
     gate.open();
     await other;
     expect(await dataSource.query('SELECT 1')).toHaveLength(1);
