@@ -45,13 +45,21 @@ export const jobs: Command = {
   },
 };
 
-function findProblems({ error, paused, overdueMs, failingMs }: JobInfo, limitMs: number): string[] {
+/** The job's states decide whether it has a problem. The limit only says for how long a problem is tolerated. */
+function findProblems({ states, error, overdueMs, failingMs }: JobInfo, limitMs: number): string[] {
   if (error !== undefined) return [error];
-  if (paused) return [];
 
+  const codes = states.filter(({ severity }) => severity !== 'normal').map(({ code }) => code);
+  // These two describe the last run. Every other problem holds up the next one.
+  const isHeldUp = codes.some((code) => code !== 'failing' && code !== 'late');
   const problems: string[] = [];
-  if (overdueMs > limitMs) problems.push(`The job is overdue by ${formatDuration(overdueMs)}.`);
-  if (failingMs > limitMs) problems.push(`The job has been failing for ${formatDuration(failingMs)}.`);
+
+  if (isHeldUp && overdueMs > limitMs) problems.push(`The job is overdue by ${formatDuration(overdueMs)}.`);
+
+  if (codes.includes('failing') && failingMs > limitMs) {
+    problems.push(`The job has been failing for ${formatDuration(failingMs)}.`);
+  }
+
   return problems;
 }
 

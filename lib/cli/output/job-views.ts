@@ -14,11 +14,11 @@ const COLUMNS: Readonly<Record<string, (job: JobInfo) => Text>> = {
   Key: ({ key }) => formatKey(key),
   Method: ({ method = '-' }) => method,
   Status: getStatus,
-  'Last run': (job) => formatPastTime(job, job.lastRun?.startedAt),
-  Outcome: ({ lastRun }) => (lastRun ? OUTCOMES[lastRun.outcome] : '-'),
+  'Last run': (job) => (job.lastRun ? formatTime(job.lastRun.startedAt) : describeMissing(job)),
+  Outcome: (job) => (job.lastRun ? OUTCOMES[job.lastRun.outcome] : describeMissing(job)),
   Took: ({ lastRun }) => (lastRun ? formatDuration(lastRun.endedAt.getTime() - lastRun.startedAt.getTime()) : '-'),
   'Ran on': ({ lastRun }) => describeProcess(lastRun),
-  'Last success': (job) => formatPastTime(job, job.lastSuccess),
+  'Last success': describeLastSuccess,
   'Last error': describeLastError,
   'Running on': ({ states }) => describeProcess(states[0]?.process),
   'Next due': ({ nextDue, states }) => formatTime(states[0]?.code === 'skipped' ? undefined : nextDue),
@@ -54,8 +54,16 @@ function getNotes({ states }: JobInfo): string {
   return notes.filter((note) => note !== undefined).join(' ');
 }
 
-function formatPastTime({ historyLostAt }: JobInfo, time: Date | undefined): string {
-  return historyLostAt && !time ? 'unknown' : formatTime(time);
+function describeLastSuccess(job: JobInfo): string {
+  const { lastSuccess, historyLostAt } = job;
+  if (!lastSuccess) return describeMissing(job);
+
+  const time = formatTime(lastSuccess);
+  return historyLostAt && lastSuccess < historyLostAt ? `${time} or later` : time;
+}
+
+function describeMissing({ historyLostAt }: JobInfo): string {
+  return historyLostAt ? 'unknown' : '-';
 }
 
 function formatTime(time: Date | undefined): string {

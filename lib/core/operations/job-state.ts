@@ -11,7 +11,7 @@ const STATES = {
   interrupted: ['interrupted', 'error', 'Its process has ended or has lost the lock.'],
   unverified: ['started', 'normal', 'The backend cannot tell whether the run is alive.'],
   paused: ['paused', 'normal'],
-  overdue: ['overdue', 'error', 'No process has started it.'],
+  overdue: ['overdue', 'error', 'No run is recorded for the tick that is due.'],
   failing: ['failing', 'error'],
   late: ['late', 'warning', 'The last run outlasted maxHold, so it may have been cut short or repeated.'],
   scheduled: ['scheduled', 'normal'],

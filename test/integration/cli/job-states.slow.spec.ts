@@ -6,7 +6,10 @@ import { Lockers } from '../../support/cli/lockers.js';
 import { startRedis } from '../../support/servers/redis-server.js';
 import type { Server } from '../../support/servers/start-server.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
+import { runCli } from '../../support/cli/cli-process.js';
+import { CRASH_CASES, useCrashedJobs } from '../nest/dashboard/crashed-jobs.js';
 import {
+  createSchedule,
   DAILY,
   EXPECTED_LABELS,
   NEXT_TICK,
@@ -69,6 +72,43 @@ describe.each<[string, () => Promise<Server>]>([
 
     expect(await getCodes()).toEqual(['scheduled']);
   });
+});
+
+describe('after a crash of Redis', () => {
+  const getUrl = useCrashedJobs();
+
+  it.each(CRASH_CASES)('with $persistence, $key is $status', async ({ persistence, key, ...expected }) => {
+    const url = getUrl(persistence);
+    const row = (await readJobsCommand(url))[`shop:${key}`];
+    const { code } = await runCli(['jobs', key, '--max-overdue', '1s'], { LOCK_URL: url, LOCK_NAMESPACE: 'shop' });
+
+    expect({
+      status: toLabels(row?.['STATUS']).join(', '),
+      outcome: row?.['OUTCOME'],
+      notes: row?.['NOTES'],
+      exitCode: code,
+    }).toEqual(expected);
+    if (key === 'given-up') expect(row?.['NEXT DUE']).toBe(new Date(NEXT_TICK).toISOString().replace('.000', ''));
+  });
+});
+
+it('does not fail --max-overdue for a job that waits for the timer of its interval', async () => {
+  const server = await startRedis();
+
+  try {
+    const locker = await lockers.open(server.url, { namespace: 'shop' });
+    const tick = Date.now() + 1_000;
+    const schedule = { ...createSchedule(tick, 3_600_000), intervalMs: 3_600_000 };
+    await locker.job('poll', schedule).syncSchedule();
+    await pollUntil('the job is listed', async () => (await readJobsCommand(server.url))['shop:poll'] !== undefined);
+    await pollUntil('the tick is due', async () => (await locker.jobStatus('poll')).overdueMs > 1);
+
+    const result = await runCli(['jobs', '--max-overdue', '1ms'], { LOCK_URL: server.url, LOCK_NAMESPACE: 'shop' });
+    expect(result).toMatchObject({ code: 0, stdout: expect.stringContaining('scheduled') });
+  } finally {
+    await lockers.stop();
+    await server.stop();
+  }
 });
 
 it('shows a run on its instance after Redis has restarted empty', async () => {

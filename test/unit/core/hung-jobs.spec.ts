@@ -381,6 +381,30 @@ describe('a run that finishes after `maxHold`', () => {
       expect(warnings).toEqual([expect.stringMatching(/"job" was given up .* `maxHold`/)]);
     });
 
+    it.each<[string, JobWork]>([
+      ['givenUp', never],
+      ['done', () => (started.length === 1 ? sleep(2_000) : never())],
+    ])('is no longer shown as running once a process starts, if its tick is %s', async (outcome, work) => {
+      await repeatTick(3, work);
+      const locker = startProcess();
+      await locker.job('job', every(60 * SECOND), MAX_HOLD).syncSchedule();
+
+      const nextDue = new Date(start + 120 * SECOND);
+      expect(await locker.jobStatus('job')).toMatchObject({ lastRun: { outcome }, running: undefined, nextDue });
+    });
+
+    it('is done if its last attempt returns after a process has started', async () => {
+      const late = gate();
+      await repeatTick(3, () => (started.length === 3 ? late.opened : never()));
+      await startProcess()
+        .job('job', every(60 * SECOND), MAX_HOLD)
+        .syncSchedule();
+      late.open();
+      await fixture.settle();
+
+      expect([(await readRecord()).last?.outcome, errors]).toEqual(['done', []]);
+    });
+
     it('lets the next tick start with its first attempt if all repeats hang', async () => {
       await repeatTick(5, never);
       await fixture.clock.advance(40 * SECOND);

@@ -3,6 +3,7 @@ import { createServerChangeReporter } from '../../../lib/core/backend/server-cha
 import { getJobFactsKey } from '../../../lib/core/contract/derived-key.js';
 import { currentTick, every, type JobOptions, type JobWork, Locker } from '../../../lib/core/index.js';
 import { getCatalogueKey, JOB_REVISION_KEY } from '../../../lib/core/operations/record-keys.js';
+import { allowWarnings } from '../../support/allow-warnings.js';
 import { fails, FaultyBackend, never } from '../../support/core/faulty-backend.js';
 import { failure, Fixture, gate, watch } from '../../support/core/fixture.js';
 
@@ -202,6 +203,88 @@ describe('the schedule of a job', () => {
     await fixture.clock.advance(4 * POLL_MS);
 
     expect(calls.map(({ operation, key }) => [operation, key])).toEqual(Array(4).fill(['readMark', JOB_REVISION_KEY]));
+  });
+});
+
+describe('the last result of a job', () => {
+  const ERROR = new Error('The bank is down');
+  const fail: JobWork = () => Promise.reject(ERROR);
+  const UNKNOWN = { lastRun: undefined, failingMs: 0, historyLostAt: expect.any(Date) };
+
+  async function runTick(locker: Locker, work: JobWork, options?: JobOptions): Promise<void> {
+    await advanceToTick();
+    watch(getJob(locker, options).ring(work));
+    await fixture.clock.advance(1_000);
+  }
+
+  async function runNow(locker: Locker, work: JobWork): Promise<void> {
+    watch(getJob(locker).runNow(work));
+    await fixture.clock.advance(1_000);
+  }
+
+  it.each([
+    ['tick', runTick],
+    ['forced run', runNow],
+  ])('is unknown after each loss of a %s, until the next run', async (_, run) => {
+    const locker = await startProcess();
+
+    for (let losses = 0; losses < 2; losses++) {
+      await runTick(locker, fail);
+      expect((await getStatus()).lastRun?.outcome).toBe('failed');
+
+      const snapshot = await takeSnapshot();
+      await run(locker, record);
+      await restart(snapshot);
+      expect(await getStatus()).toMatchObject(UNKNOWN);
+    }
+  });
+
+  it('stays known if the new server has kept its data', async () => {
+    const locker = await startProcess();
+    await runTick(locker, record);
+    await runNow(locker, fail);
+    await reconnect();
+
+    expect(await getStatus()).toMatchObject({ lastRun: { outcome: 'failed' }, historyLostAt: undefined });
+  });
+
+  it('stays known if only the start of the next run is lost, which is not denied', async () => {
+    const locker = await startProcess();
+    await runTick(locker, fail);
+    const snapshot = await takeSnapshot();
+    await runTick(locker, never, { maxHold: '1s' });
+    await fixture.clock.advance(2 * HOUR);
+    await restart(snapshot);
+
+    expect((await fixture.locker.jobs())[0]?.states).toMatchObject([
+      { code: 'overdue', reason: expect.stringContaining('a run may have started'), advice: undefined },
+      { code: 'failing', ageMs: 3 * HOUR + 1_000, advice: undefined },
+    ]);
+  });
+
+  it('does not continue a series of failures that a lost run may have ended', async () => {
+    const locker = await startProcess();
+    await runTick(locker, fail);
+    const snapshot = await takeSnapshot();
+    await runTick(locker, record);
+    await restart(snapshot);
+    await runTick(locker, fail);
+    await runTick(locker, fail);
+
+    expect((await getStatus()).failingMs).toBe(HOUR + 1_000);
+  });
+
+  it('is unknown if a tick that was given up is lost, and the job waits for its next tick', async () => {
+    allowWarnings(/was given up for this tick/);
+    const lockers = [await startProcess(), await startProcess(), await startProcess()];
+    await advanceToTick();
+    for (const locker of lockers) watch(getJob(locker, { maxHold: '1s' }).ring(never));
+    await fixture.clock.advance(10_000);
+    expect((await getStatus()).lastRun?.outcome).toBe('givenUp');
+
+    await restart();
+
+    expect(await getStatus()).toMatchObject({ ...UNKNOWN, nextDue: at(2) });
   });
 });
 

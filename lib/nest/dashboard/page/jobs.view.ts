@@ -25,7 +25,7 @@ function jobRow(job: Job, allowRevoke: boolean): HTMLElement {
     h('th', { scope: 'row' }, keyText(key), method !== undefined && note(method)),
     cell('Status', ...status(job)),
     cell('Last run', ...lastRun(job), lastError(job)),
-    cell('Last success', lastSuccess(job)),
+    cell('Last success', ...lastSuccess(job)),
     cell('Next run', ...nextRun(job)),
     allowRevoke && cell('Action', job.error === undefined && pauseButton(job)),
   );
@@ -70,9 +70,11 @@ function missingRun({ error, historyLostAt }: Job): Child[] {
   return [badge('neutral', 'Unknown'), note(`The backend lost its data before ${formatTime(historyLostAt)}`)];
 }
 
-function lastSuccess({ lastSuccess: time, historyLostAt }: Job): Child {
-  if (time !== undefined) return h('div', { class: 'figure' }, formatTime(time));
-  return note(historyLostAt === undefined ? '–' : 'Unknown');
+function lastSuccess({ lastSuccess: time, historyLostAt }: Job): Child[] {
+  if (time === undefined) return [note(historyLostAt === undefined ? '–' : 'Unknown')];
+
+  const mayBeOutdated = historyLostAt !== undefined && Date.parse(time) < Date.parse(historyLostAt);
+  return [h('div', { class: 'figure' }, formatTime(time)), mayBeOutdated && note('or later')];
 }
 
 function lastError({ lastError: error }: Job): Child {

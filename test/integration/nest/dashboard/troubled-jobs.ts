@@ -12,12 +12,16 @@ import { pollUntil } from '../../../support/timing/poll-until.js';
 
 const DAY_MS = 86_400_000;
 /** The latest tick of every job. The next one is 23 hours away. */
-const TICK = Math.trunc(Date.now() / 1_000) * 1_000 - 3_600_000;
+export const TICK = Math.trunc(Date.now() / 1_000) * 1_000 - 3_600_000;
 export const NEXT_TICK = TICK + DAY_MS;
 
-const lastDue = (at: number): number => TICK + Math.floor((at - TICK) / DAY_MS) * DAY_MS;
 /** Like a cron schedule, it has no interval. */
-export const DAILY: Schedule = { lastDue, nextDue: (after) => lastDue(after) + DAY_MS };
+export function createSchedule(tick: number, periodMs = DAY_MS): Schedule {
+  const lastDue = (at: number): number => tick + Math.floor((at - tick) / periodMs) * periodMs;
+  return { lastDue, nextDue: (after) => lastDue(after) + periodMs };
+}
+
+export const DAILY = createSchedule(TICK);
 
 const SHORT_HOLD = { maxHold: '1s' } as const satisfies JobOptions;
 
@@ -68,9 +72,14 @@ function createDueRecord(change: object = {}): string {
 }
 
 /** Resolves once the run has started. The run never ends. */
-export async function startEndlessRun(locker: Locker, key: string, options?: JobOptions): Promise<void> {
+export async function startEndlessRun(
+  locker: Locker,
+  key: string,
+  options?: JobOptions,
+  schedule = DAILY,
+): Promise<void> {
   const start = gate();
-  void locker.job(key, DAILY, options).ring((lease) => {
+  void locker.job(key, schedule, options).ring((lease) => {
     start.open();
     return hang(lease);
   });

@@ -4,6 +4,7 @@ import { judgeJob } from '../../../../lib/core/operations/judge-job.js';
 import type { JobFacts } from '../../../../lib/core/recipes/jobs/records/job-facts.js';
 import type { EndedRun, JobRecord, StartedRun } from '../../../../lib/core/recipes/jobs/records/job-record.js';
 import { toJobStatus } from '../../../../lib/core/recipes/jobs/records/job.status.js';
+import { dropSettledLateRun } from '../../../../lib/core/recipes/jobs/runs/late-runs.js';
 import { createHolder, createLock, NOW } from '../../../integration/nest/dashboard/sample-state.js';
 
 /** All times of this spec are in seconds. Unless a case says otherwise, the job has a tick every ten minutes. */
@@ -42,6 +43,20 @@ interface Case {
 function skipped(age: number, record = ended(age + 5 * PERIOD), facts: JobFacts = {}): Case {
   const pause = { since: ago(age + 4 * PERIOD), reason: 'A migration', until: ago(age) };
   return { record, facts: { ...facts, pause, skippedUntil: ago(age) } };
+}
+
+/** A process has restored the tick of 130 s ago over a snapshot from before its run. */
+function restored(change: Partial<EndedRun> = {}): Case {
+  return { record: { ...ended(130), last: ended(130 + PERIOD, change).last! }, facts: { historyLostAt: ago(60) } };
+}
+
+/** The backend has restarted empty while the run of 700 s ago was hanging past `maxHold`. */
+const LOST_LATE_RUN: Case = { record: { settled: ago(1_300), next: ago(700) }, facts: { historyLostAt: ago(60) } };
+
+function restartAfterGivingUp(): JobRecord {
+  const run = started(130, { attempt: 0, isLate: true }).run!;
+  const record = { ...ended(130, { outcome: 'givenUp' }), run, next: ago(130) };
+  return dropSettledLateRun(record, { lastDue: () => ago(130), nextDue: () => ago(130 - PERIOD) }) ?? record;
 }
 
 function judge({ record, facts = {}, lock }: Case) {
@@ -107,6 +122,26 @@ it.each<[string, JobStateCode[], Case]>([
   ['has ended, and not yet released its lock', ['scheduled'], { record: ended(10), lock: heldFor(10) }],
   ['only checks its pause under its lock', ['paused'], { record: ended(700), facts: PAUSED, lock: heldFor(0) }],
   ['is blocked by an ordinary lock', ['overdue'], { record: ended(610), lock: heldFor(20, { role: undefined }) }],
+  [
+    'is overdue behind a run whose lock cannot be read',
+    ['unverified', 'overdue'],
+    { record: started(700), lock: withoutHolder('unknown') },
+  ],
+
+  ['has lost the run after a success', ['scheduled'], restored()],
+  ['has lost the run after a failure', ['scheduled'], restored(FAILED)],
+  ['has lost the run after a late one', ['scheduled'], restored({ isLate: true })],
+  ['has failed since a loss', ['failing'], { record: ended(130, FAILED), facts: { historyLostAt: ago(200) } }],
+  ['has failed during an outage', ['failing'], { record: ended(130, FAILED), facts: { historyLostAt: ago(60) } }],
+  ['runs for a period after a snapshot', ['running'], { record: ended(1_205), lock: heldFor(605) }],
+  ['hangs after a snapshot', ['delaysNextRun'], { record: ended(1_206), lock: heldFor(606) }],
+  [
+    'outlasts its interval after a snapshot',
+    ['delaysNextRun'],
+    { record: ended(1_206), facts: INTERVAL, lock: heldFor(606) },
+  ],
+  ['has lost a run that hangs past maxHold', ['overdue'], LOST_LATE_RUN],
+  ['was given up, and whose processes have restarted', ['failing'], { record: restartAfterGivingUp() }],
 ])('a job that %s has the states %j', (_, codes, job) => {
   expect(judge(job).map(({ code }) => code)).toEqual(codes);
 });
@@ -120,8 +155,21 @@ it.each<[string, boolean, Case]>([
   ['has failed, and runs again on time', false, { record: ended(130, FAILED) }],
   ['delays its next run', false, { record: started(700), lock: heldFor(700) }],
   ['has ended its schedule', false, { record: { last: ended(700).last! } }],
+  ['has lost a run that hangs past maxHold', false, LOST_LATE_RUN],
+  ['is overdue, as a starting process has found', false, { record: ended(700), facts: { missedUntil: ago(100) } }],
+  ['has become overdue long after a loss', true, { record: ended(700), facts: { historyLostAt: ago(900) } }],
 ])('a job that %s gets the advice to call forgetJob(): %s', (_, isAdvised, job) => {
   expect(judge(job).some(({ advice }) => advice?.includes('forgetJob()'))).toBe(isAdvised);
+});
+
+it.each<[string, string | undefined, Case]>([
+  ['has lost the run after a success', 'The last result is unknown', restored()],
+  ['has lost the run after a failure', 'The last result is unknown', restored(FAILED)],
+  ['has lost a run that hangs past maxHold', 'a run may have started', LOST_LATE_RUN],
+  ['hangs after a snapshot', 'may delay the next one', { record: ended(1_206), lock: heldFor(606) }],
+  ['has succeeded since a loss', undefined, { record: ended(130), facts: { historyLostAt: ago(200) } }],
+])('a job that %s has the reason %j', (_, reason, job) => {
+  expect(judge(job).map((state) => state.reason)).toEqual([reason && expect.stringContaining(reason)]);
 });
 
 it('warns about a skipped job whose period is unknown, because it may have missed any number of ticks', () => {

@@ -66,7 +66,7 @@ export interface JobFacts {
   readonly missedId?: string | undefined;
   /** The period of a job such as an `@Interval`, whose timer is not aligned with its ticks and can fire up to one period later. */
   readonly intervalMs?: number | undefined;
-  /** When a running process found that the backend had lost the job's record. Earlier runs are unknown. */
+  /** When a running process last found that the backend had lost a part of the job's record. Earlier runs can be missing. */
   readonly historyLostAt?: number | undefined;
   /** The latest run that has started. */
   readonly run?: RunOrigin | undefined;
@@ -94,6 +94,11 @@ export function isDuringPause({ pause }: JobFacts, time: number): boolean {
   return pause !== undefined && time >= pause.since && time <= (pause.until ?? Infinity);
 }
 
+/** Whether the backend has lost data of the job since this time. */
+export function isBeforeLoss({ historyLostAt = -Infinity }: JobFacts, time: number): boolean {
+  return time < historyLostAt;
+}
+
 export function findOrigin({ run, last }: JobFacts, since: number): RunOrigin | undefined {
   return [last, run].find((origin) => origin?.since === since);
 }
@@ -116,10 +121,13 @@ export function addEnd(facts: JobFacts, { ended, outcome }: EndedRun, origin?: R
     return { ...facts, last, lastSuccess: Math.max(lastSuccess, ended), failingSince: laterFailure };
   }
 
+  // A success may have been lost after a failure that precedes a loss of data.
+  const startsSeries = ended >= lastSuccess && !isBeforeLoss(facts, ended);
+
   return {
     ...(error ? addError(facts, error, ended) : facts),
     last,
-    failingSince: ended >= lastSuccess ? Math.min(failingSince, ended) : facts.failingSince,
+    failingSince: startsSeries ? Math.min(failingSince, ended) : facts.failingSince,
   };
 }
 

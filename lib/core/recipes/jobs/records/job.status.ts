@@ -1,10 +1,10 @@
-import { addEnd, findOrigin, getActivePause, type JobFacts } from './job-facts.js';
+import { addEnd, findOrigin, getActivePause, isBeforeLoss, type JobFacts } from './job-facts.js';
 import type { EndedRun, JobRecord } from './job-record.js';
 import type { JobRecordSnapshot } from './job-record.repository.js';
 
 /** When a job last ran and when it is next due. Any process that uses the same backend can read this status. */
 export interface JobStatus {
-  /** The last run that ended, or `undefined` if there is none. */
+  /** The last run that ended, or `undefined` if there is none, or the backend has lost it (see `historyLostAt`). */
   readonly lastRun: JobRun | undefined;
   /**
    * The run that has started but not ended. Its process may have died or shut down without another process taking over
@@ -24,13 +24,13 @@ export interface JobStatus {
   readonly lastSuccess: Date | undefined;
   /** The last error that a scheduled job has thrown. It stays after a success. */
   readonly lastError: JobError | undefined;
-  /** For how many ms every run has failed or was given up. 0 if the last run has succeeded, or there is none. */
+  /** For how many ms every run has failed or was given up. 0 if the last run has succeeded, or there is no `lastRun`. */
   readonly failingMs: number;
   /** Set from `pauseJob()` until `resumeJob()`. */
   readonly paused: JobPause | undefined;
   /**
-   * When a process noticed that the backend had lost the job's data. The runs before that time are unknown, so a missing
-   * `lastRun` or `lastSuccess` does not mean that there was none.
+   * When a process last noticed that the backend had lost data of the job. Runs before that time can be missing. So a missing
+   * `lastRun` does not mean that there was none, and an earlier `lastSuccess` or `lastError` may not be the latest.
    */
   readonly historyLostAt?: Date | undefined;
 }
@@ -76,9 +76,10 @@ export interface JobPause {
 
 /** Combines the two values that the backend has for a job: its record, and its facts (see `job-facts.ts`). */
 export function toJobStatus({ record, now }: JobRecordSnapshot, stored: JobFacts): JobStatus {
-  const { last, run, next } = record;
+  const { run, next } = record;
   // The facts are written after the record, so they may still lack the end of the last run.
-  const facts = last ? addEnd(stored, last) : stored;
+  const facts = record.last ? addEnd(stored, record.last) : stored;
+  const last = findLastRun(record, facts);
   const { lastError, failingSince = last?.ended ?? now } = facts;
   const pause = getActivePause(facts);
   // The ticks of a pause only become due when it ends.
@@ -105,6 +106,15 @@ export function toJobStatus({ record, now }: JobRecordSnapshot, stored: JobFacts
     paused: pause && { since: new Date(pause.since), reason: pause.reason },
     historyLostAt: toDate(facts.historyLostAt),
   };
+}
+
+/**
+ * Returns the record's last run, unless a later one was lost. A process restores `settled` over an earlier copy of the
+ * record, whose last run stays. `historyLostAt` alone proves nothing, because a run that has ended during the outage can be
+ * recorded afterwards.
+ */
+export function findLastRun({ last, settled = -Infinity }: JobRecord, facts: JobFacts): EndedRun | undefined {
+  return last && settled > last.since && isBeforeLoss(facts, last.ended) ? undefined : last;
 }
 
 /** Returns the job's interval, or else the time from its last tick to its next one. */

@@ -1,4 +1,4 @@
-import type { JobRecord } from './job-record.js';
+import { hasUnsettledRun, type JobRecord } from './job-record.js';
 import { JobRecordRepository, type JobRecordSnapshot } from './job-record.repository.js';
 
 /** How far a scheduled job has got, as far as this process has seen. */
@@ -6,8 +6,10 @@ export interface JobProgress {
   /** All ticks up to this time are settled. */
   readonly settled: number;
   readonly next: number | undefined;
-  /** When the latest run that has ended began, or `undefined` if there is none. */
-  readonly lastStart: number | undefined;
+  /** When the latest run that has ended began, or `-Infinity` if there is none. */
+  readonly lastStart: number;
+  /** The latest tick for which a scheduled run has started, or `-Infinity`. */
+  readonly startedTick: number;
 }
 
 /**
@@ -37,8 +39,17 @@ export class ProgressRepository extends JobRecordRepository {
     return text;
   }
 
-  #remember({ settled, next, last }: JobRecord): void {
+  #remember(record: JobRecord): void {
+    const { settled, next, last, run } = record;
     if (settled === undefined || settled < (this.#progress?.settled ?? -Infinity)) return;
-    this.#progress = { settled, next, lastStart: last?.since ?? this.#progress?.lastStart };
+
+    // A forced run is no attempt, and leaves no trace if it is interrupted.
+    const tick = run && run.attempt > 0 && hasUnsettledRun(record) ? run.tick : undefined;
+    const lastStart = findLatest(last?.since, this.#progress?.lastStart);
+    this.#progress = { settled, next, lastStart, startedTick: findLatest(tick, this.#progress?.startedTick) };
   }
+}
+
+function findLatest(first = -Infinity, second = -Infinity): number {
+  return Math.max(first, second);
 }

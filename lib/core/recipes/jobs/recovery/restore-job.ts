@@ -1,4 +1,4 @@
-import type { JobFacts } from '../records/job-facts.js';
+import { isBeforeLoss, type JobFacts } from '../records/job-facts.js';
 import type { JobRecord } from '../records/job-record.js';
 import type { JobRuntime } from '../job-runtime.js';
 import type { JobProgress } from '../records/progress.repository.js';
@@ -24,23 +24,31 @@ export async function restoreJob(job: JobRuntime): Promise<void> {
   }
 
   const { record } = await records.read();
-  const isHistoryLost = isBehind(record, progress) || (progress.lastStart !== undefined && !record.last);
+  const lostTime = findLatestLostTime(record, progress);
 
   const snapshot = await facts.update((stored, now): JobFacts | undefined => {
     // Facts that name a run were not lost. If they lack this schedule's time zone or interval, a newer deployment has
     // removed that, and it must not come back.
     const restored = stored.run ? undefined : restoreScheduleFacts(stored, definition.schedule);
-    const needsNote = isHistoryLost && stored.historyLostAt === undefined;
-    return needsNote ? { ...(restored ?? stored), historyLostAt: now } : restored;
+    // An earlier copy of the facts can have the note of an earlier loss.
+    const needsNote = lostTime !== undefined && !isBeforeLoss(stored, lostTime);
+    if (!needsNote) return restored;
+
+    // A lost run may have ended the series of failures.
+    const failingSince = lacksEnd(record, progress) ? undefined : stored.failingSince;
+    return { ...(restored ?? stored), historyLostAt: now, failingSince };
   });
 
   if (isBehind(record, progress)) await restoreProgress(job, progress);
+  else if (lacksEnd(record, progress)) await records.update((current) => dropReplacedRun(current, progress));
+
   await settleSkippedTicks(records, snapshot.facts, definition.schedule);
 }
 
 async function restoreProgress({ records, definition }: JobRuntime, progress: JobProgress): Promise<void> {
-  const { settled, next, lastStart = -Infinity } = progress;
-  const nextField = next === undefined ? getNextField(definition.schedule, settled) : { next };
+  const { settled, next = settled, lastStart } = progress;
+  // A run that hangs keeps a settled tick as the next one, and that run is not restored.
+  const nextField = next > settled ? { next } : getNextField(definition.schedule, settled);
 
   await records.update((current) => {
     const { run, last } = current;
@@ -48,6 +56,35 @@ async function restoreProgress({ records, definition }: JobRuntime, progress: Jo
     if (!isBehind(current, progress) || (run && run.since > lastStart)) return undefined;
     return { settled, ...(last && { last }), ...nextField };
   });
+}
+
+/**
+ * Removes the last run if the backend has lost a forced run of the same tick. Such a run does not advance `settled`, so a
+ * reader could not tell that the stored result is outdated.
+ */
+function dropReplacedRun(record: JobRecord, progress: JobProgress): JobRecord | undefined {
+  const { last, run, ...schedule } = record;
+  const isReplaced = last && (record.settled ?? -Infinity) <= last.since && lacksEnd(record, progress);
+  return isReplaced && (!run || run.since <= progress.lastStart) ? schedule : undefined;
+}
+
+/** Returns the latest tick or start that the record lacks, or `undefined` if it lacks nothing. */
+function findLatestLostTime(record: JobRecord, progress: JobProgress): number | undefined {
+  const times: number[] = [];
+  if (isBehind(record, progress)) times.push(progress.settled);
+  if (lacksEnd(record, progress)) times.push(progress.lastStart);
+  if (lacksStart(record, progress)) times.push(progress.startedTick);
+  return times.length > 0 ? Math.max(...times) : undefined;
+}
+
+/** Whether a run has ended that began after the record's last one. */
+function lacksEnd({ last }: JobRecord, { lastStart }: JobProgress): boolean {
+  return (last?.ended ?? -Infinity) < lastStart;
+}
+
+/** A run stays in the record until its tick is settled, or another run replaces it. */
+function lacksStart({ run, settled = -Infinity }: JobRecord, { startedTick }: JobProgress): boolean {
+  return !run && settled < startedTick;
 }
 
 /** `settled` never goes back, unless the backend has lost data. */

@@ -11,6 +11,8 @@
  * - A late run may also never finish, and no other process may be left to notice that. So marking a run as late makes
  *   the job overdue, and marking the last attempt gives the tick up. If any run of that tick ends after all, it
  *   corrects both.
+ * - No process takes over a late run whose tick is settled, and its own process may have died. So a process that starts
+ *   removes it from the record. Its end can still be merged.
  */
 
 import {
@@ -21,6 +23,7 @@ import {
   type SettledRecord,
   type StartedRun,
 } from '../records/job-record.js';
+import type { Schedule } from '../schedule/schedule.js';
 
 /** Marks `own` as late at the time `now`, unless it has ended or another run has started. */
 export function mergeLateMark(record: JobRecord, own: StartedRun, now: number): JobRecord | undefined {
@@ -87,6 +90,14 @@ export function mergeRefund(record: JobRecord, own: StartedRun): JobRecord | und
   return run?.id === own.id
     ? keepUnlessSettled(record, { ...run, attempt: Math.min(run.attempt, own.attempt - 1) })
     : undefined;
+}
+
+/** Returns the record without a late run whose tick is given up or done, or `undefined` if it has no such run. */
+export function dropSettledLateRun(record: JobRecord, schedule: Schedule): JobRecord | undefined {
+  const { run, settled, next = Infinity } = record;
+  if (!run?.isLate || settled === undefined || hasUnsettledRun(record)) return undefined;
+
+  return withoutRun(record, next <= settled ? schedule.nextDue(settled) : record.next);
 }
 
 /** Whether the record shows that another run has repeated the tick of `own`. */
