@@ -83,6 +83,24 @@ it.each(DIRECTIONS)('ends the late run of a %s process while a %s process settle
   });
 });
 
+it.each(DIRECTIONS)(
+  'shows the late run of a %s process in a %s process, until one ends in time',
+  async (first, second) => {
+    const late = await startProcess(first, () => 2_500);
+    const next = await startProcess(second, () => 10);
+    const getStates = async () => (await next.locker.jobs()).flatMap(({ states }) => states.map(({ code }) => code));
+
+    await clock.advance(TICK_MS);
+    late.ring();
+    await clock.advance(3 * TICK_MS);
+    expect(await getStates()).toEqual(['late']);
+
+    next.ring();
+    await clock.advance(100);
+    expect(await getStates()).toEqual(['scheduled']);
+  },
+);
+
 it.each(SEEDS)('keeps its ticks in a fleet whose runs hang or end late, with LOCKED_SEED=%i', async (seed) => {
   const random = createSeededRandom(seed);
   const pick = <T>(items: readonly T[]): T => items[Math.floor(random() * items.length)]!;

@@ -12,8 +12,6 @@ const BERLIN = 'Europe/Berlin';
 
 interface Reply {
   readonly runs: readonly { readonly tick: number }[];
-  /** How many ticks the process has refused because of its zone. */
-  readonly refusals: number;
   /** The URL of the package that the process has loaded. */
   readonly module: string;
 }
@@ -56,14 +54,14 @@ describe.each([
   ['begins', '2026-03-27T12:00Z', ['2026-03-28T02:00Z', '2026-03-29T01:00Z', '2026-03-30T01:00Z']],
   ['ends', '2026-10-23T12:00Z', ['2026-10-24T01:00Z', '2026-10-25T02:00Z', '2026-10-26T02:00Z']],
 ])('while daylight saving time %s', (_, from, ticksInBerlin) => {
-  it.each<[Name, Name, boolean]>([
-    ['present in UTC', 'present in Europe/Berlin', false],
-    ['present in Europe/Berlin', 'present in UTC', false],
-    ['released in Europe/Berlin', 'present in UTC', false],
-    ['released in UTC', 'present in Europe/Berlin', true],
+  it.each<[Name, Name]>([
+    ['present in UTC', 'present in Europe/Berlin'],
+    ['present in Europe/Berlin', 'present in UTC'],
+    ['released in Europe/Berlin', 'present in UTC'],
+    ['released in UTC', 'present in Europe/Berlin'],
   ])(
     'a daily job runs once a day if a process %s is joined by one %s',
-    async (first, second, isRefusedByFirst) => {
+    async (first, second) => {
       const start = Date.parse(from);
       const jobs = [{ key: `${process.pid}:${from}:${first}`, expression: '0 3 * * *' }];
       const pair = [children.get(first)!, children.get(second)!];
@@ -80,7 +78,6 @@ describe.each([
       }
 
       expect(replies.flatMap(({ runs }) => runs.map(({ tick }) => tick))).toEqual(ticksInBerlin.map(Date.parse));
-      expect(replies.slice(-2).map(({ refusals }) => refusals > 0)).toEqual([isRefusedByFirst, false]);
     },
     120_000,
   );

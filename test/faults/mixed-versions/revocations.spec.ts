@@ -53,26 +53,31 @@ describe.each(['redis', 'postgres'] as const)('in a mixed fleet on %s', (name) =
     });
   });
 
-  it.concurrent('a released process still revokes readers after a present one was refused', async () => {
-    const first = await apps.present.acquire('refused', { mode: 'shared' });
-    const id = await findId(operators.present, 'refused');
-    const second = await apps.present.acquire('refused', { mode: 'shared' });
-    expect(await operators.present.revoke('refused', { id, reason: 'It hangs' })).toMatchObject({
+  it.concurrent.each(DIRECTIONS)('a %s process spares the newer readers of a %s process', async (first, second) => {
+    const key = `readers:${first}`;
+    const older = await apps[second].acquire(key, { mode: 'shared' });
+    const id = await findId(operators[first], key);
+    const newer = await apps[second].acquire(key, { mode: 'shared' });
+
+    expect(await operators[first].revoke(key, { id, reason: 'It hangs' })).toMatchObject({
+      outcome: 'unknownHolder',
       hasNewerReaders: true,
     });
+    expect([older.state, newer.state]).toEqual(['held', 'held']);
 
-    await operators.released.revoke('refused', { id: await findId(operators.released, 'refused'), reason: 'It hangs' });
-
-    await Promise.all([untilLost(first), untilLost(second)]);
+    // The ID from either version names the same readers.
+    const { holders } = await Lockers.untilVisible(operators[second], key, (lock) => lock.holders[0]?.callers === 2);
+    await operators[first].revoke(key, { id: holders[0]!.id, reason: 'It hangs' });
+    await Promise.all([untilLost(older), untilLost(newer)]);
   });
 
-  it.concurrent.each(DIRECTIONS)('a %s process counts all methods that wait in a %s process', async (first, second) => {
+  it.concurrent.each(DIRECTIONS)('a %s process lists each method that waits in a %s process', async (first, second) => {
     const key = `awaited:${first}`;
     await apps[second].acquire(key);
     for (const method of ['Orders.pay', 'Orders.cancel']) watch(apps[second].acquire(key, { method, wait: '1m' }));
 
     const { waiters } = await Lockers.untilVisible(operators[first], key, ({ waiting }) => waiting === 2);
 
-    expect(waiters[0]?.method).toBe('Orders.pay');
+    expect(waiters.map(({ method }) => method).sort()).toEqual(['Orders.cancel', 'Orders.pay']);
   });
 });

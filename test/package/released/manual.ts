@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import type { Project } from '../../support/package/project.js';
 import { type Export, listExports } from './exports.js';
 
-/** The generated reference lists every export, and the upgrade steps name those that programs must stop using. */
-const OTHER_PAGES = /^(api\/|operations\/upgrading\.md$)/;
+/** The generated reference lists every export, so it does not count as the manual. */
+const REFERENCE_FOLDER = 'api/';
 const CODE = /^ *```.*?^ *```$|(`+)[^\n]+?\1/gms;
 const COMMENTS = /(^|\s)\/\/ .*/g;
 
@@ -12,7 +12,7 @@ const COMMENTS = /(^|\s)\/\/ .*/g;
 export function listDocumentedExports(project: Project): Export[] {
   const docs = join(project.packageFolder, 'docs');
   const pages = readdirSync(docs, { recursive: true, encoding: 'utf8' })
-    .filter((page) => page.endsWith('.md') && !OTHER_PAGES.test(page))
+    .filter((page) => page.endsWith('.md') && !page.startsWith(REFERENCE_FOLDER))
     .map((page) => join(docs, page));
 
   const code = [join(project.packageFolder, 'README.md'), ...pages]

@@ -28,12 +28,6 @@ Object.assign(globalThis, {
 const calls = [];
 const runs = [];
 let app;
-let refusals = 0;
-
-function countRefusal(error) {
-  if (!/refuses.*has no `timeZone`/.test(error.message)) throw error;
-  refusals++;
-}
 
 function defineJob({ key, expression, timeZone }) {
   class Job {
@@ -46,7 +40,7 @@ function defineJob({ key, expression, timeZone }) {
   Locked(key, { once: 'tick', catchUp: '1d' })(Job.prototype, 'run', descriptor);
   const locked = descriptor.value;
   descriptor.value = function () {
-    calls.push(locked.call(this).catch(countRefusal));
+    calls.push(locked.call(this));
     return calls.at(-1);
   };
   Cron(expression, { timeZone })(Job.prototype, 'run', descriptor);
@@ -66,7 +60,6 @@ const commands = {
   async start(url, jobs, time) {
     await app?.close();
     now = time;
-    refusals = 0;
     class Root {}
     const imports = [ScheduleModule.forRoot(), LockModule.forRoot({ backend: createBackend(url) })];
     Module({ imports, providers: jobs.map(defineJob) })(Root);
@@ -85,6 +78,6 @@ const commands = {
 process.on('message', async ({ id, command, args }) => {
   await commands[command](...args);
   await Promise.all(calls.splice(0));
-  process.send({ id, result: { runs: runs.splice(0), refusals, module: import.meta.resolve('nestjs-locked') } });
+  process.send({ id, result: { runs: runs.splice(0), module: import.meta.resolve('nestjs-locked') } });
 });
 process.on('disconnect', () => process.exit());

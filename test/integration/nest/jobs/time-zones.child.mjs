@@ -7,7 +7,7 @@ import { CronJob } from 'cron';
 import { currentTick, Locked, LockModule, LockService } from 'nestjs-locked';
 import { redis } from 'nestjs-locked/redis';
 
-const { backend, kind = '@Cron', cron, options = {}, cronJobs = true, allow = [] } = JSON.parse(process.argv[2]);
+const { backend, kind = '@Cron', cron, options = {}, cronJobs = true } = JSON.parse(process.argv[2]);
 const run = () => void process.send({ ran: currentTick().getTime() });
 
 class Report {
@@ -21,7 +21,7 @@ Object.defineProperty(Report.prototype, 'write', Reflect.decorate(decorators, Re
 
 class AppModule {}
 Module({
-  imports: [ScheduleModule.forRoot({ cronJobs }), LockModule.forRoot({ backend: redis(backend), strict: { allow } })],
+  imports: [ScheduleModule.forRoot({ cronJobs }), LockModule.forRoot({ backend: redis(backend) })],
   providers: kind === '@Cron' ? [Report] : [],
 })(AppModule);
 

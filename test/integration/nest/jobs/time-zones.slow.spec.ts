@@ -19,7 +19,6 @@ interface Setup {
   readonly cron?: string;
   readonly options?: object;
   readonly cronJobs?: boolean;
-  readonly allow?: string[];
 }
 
 jest.setTimeout(120_000);
@@ -114,13 +113,6 @@ it('runs in a zone that has no name', async () => {
   const { child, receive } = await start('JST-9', { cron: EVERY_SECOND });
   await receive('ran');
   expect(child.messages.filter(({ error }) => error)).toEqual([]);
-});
-
-it('still accepts `job-time-zone` in `strict.allow`', async () => {
-  await storeFacts({ timeZone: BERLIN });
-  const { receive } = await start(TOKYO, { cron: EVERY_SECOND, allow: ['job-time-zone'] });
-  expect(await receive('warning')).toMatch(WARNING);
-  await receive('ran');
 });
 
 describe.each(['@Cron', 'scheduleJob()', 'lockCronJob()'])('a job of %s', (kind) => {

@@ -1,6 +1,6 @@
 // `@Locked` with its keys and options, in a module with several backends and a preset.
 import { deepEqual, equal, ok, rejects, throws } from 'node:assert/strict';
-import { Injectable, Module } from '@nestjs/common';
+import { Injectable, Module, Scope } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import type { Job } from 'bullmq';
 import { Long, ObjectId } from 'mongodb';
@@ -89,6 +89,13 @@ class Orders {
   }
 }
 
+class Exporter {
+  @Locked('export', { backend: 'ledger' })
+  async run(): Promise<string> {
+    return currentLease().key;
+  }
+}
+
 @Module({
   imports: [
     LockModule.forRootAsync({
@@ -106,7 +113,7 @@ class Orders {
       }),
     }),
   ],
-  providers: [Orders],
+  providers: [Orders, { provide: Exporter, scope: Scope.TRANSIENT, useFactory: () => new Exporter() }],
 })
 class AppModule {}
 
@@ -118,6 +125,7 @@ export async function useDecorators(): Promise<void> {
   await useBusyKey(orders);
   await useSharedLocks(orders);
   equal(await orders.render('7'), 'placeholder.png');
+  equal(await (await app.resolve(Exporter)).run(), 'export');
 
   const pay = async (): Promise<string> => await lastValueFrom(await orders.pay());
   deepEqual(await Promise.all([pay(), pay(), pay()]), ['paid', 'already paid', 'already paid']);

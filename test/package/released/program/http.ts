@@ -1,7 +1,19 @@
 // Locked routes, the exception filters and the dashboard, over HTTP.
 import { deepEqual, equal } from 'node:assert/strict';
 import type { IncomingMessage } from 'node:http';
-import { type CanActivate, Controller, type ExecutionContext, Get, Module, Param } from '@nestjs/common';
+import {
+  type CallHandler,
+  type CanActivate,
+  Controller,
+  type ExecutionContext,
+  Get,
+  HttpCode,
+  Module,
+  type NestInterceptor,
+  Param,
+  Post,
+  UseInterceptors,
+} from '@nestjs/common';
 import { HttpAdapterHost, NestFactory } from '@nestjs/core';
 import {
   currentLease,
@@ -14,15 +26,25 @@ import {
   UseLock,
 } from 'nestjs-locked';
 import { LockDashboardModule } from 'nestjs-locked/dashboard';
-import { type Observable, throwError } from 'rxjs';
-import { MEMORY_URL, NEST_OPTIONS } from './support.js';
+import { type Observable, of, throwError } from 'rxjs';
+import { MEMORY_URL, NEST_OPTIONS, poll } from './support.js';
 
 function getOrderKey(context: ExecutionContext): string {
   return formatKey`order:${context.switchToHttp().getRequest<{ params: { id: string } }>().params.id}`;
 }
 
+/** Answers at once, and stays subscribed to the handler. */
+class AcceptInterceptor implements NestInterceptor {
+  intercept(_context: ExecutionContext, next: CallHandler): Observable<string> {
+    next.handle().subscribe();
+    return of('accepted');
+  }
+}
+
 @Controller('orders')
 class OrdersController {
+  readonly paid: string[] = [];
+
   @Get(':id')
   @UseLock(getOrderKey, { wait: 0 })
   read(): string {
@@ -33,6 +55,14 @@ class OrdersController {
   @Locked('order:<id>', { wait: '20ms' })
   async readInvoice(@Param('id') id: string): Promise<string> {
     return `invoice ${id}`;
+  }
+
+  @Post(':id/payments')
+  @HttpCode(202)
+  @UseInterceptors(AcceptInterceptor)
+  @Locked('order:<id>')
+  async pay(@Param('id') id: string): Promise<void> {
+    this.paid.push(id);
   }
 }
 
@@ -85,7 +115,13 @@ async function useShop(): Promise<void> {
   const lease = await app.get(LockService).acquire('order:7');
   const [busy, timedOut] = [await get(`${url}/orders/7`), await get(`${url}/orders/7/invoice`)];
   deepEqual([busy.status, busy.canRetry, timedOut.status, timedOut.canRetry], [409, true, 423, true]);
+
+  // A handler keeps waiting after an early success.
+  const { paid } = app.get(OrdersController);
+  const accepted = await fetch(`${url}/orders/7/payments`, { method: 'POST' });
+  deepEqual([accepted.status, await accepted.text(), paid], [202, 'accepted', []]);
   await lease.release();
+  equal(await poll('the payment', () => paid[0]), '7');
 
   equal((await get(`${url}/locks`, { 'x-role': 'admin' })).status, 200);
   equal((await get(`${url}/locks`, { 'x-role': 'guest' })).status, 403);

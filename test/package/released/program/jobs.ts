@@ -13,7 +13,7 @@ import {
   LockKeyError,
   LockService,
 } from 'nestjs-locked';
-import { poll, POSTGRES_URL, startApp, untilAborted } from './support.js';
+import { collectWarnings, poll, POSTGRES_URL, startApp, untilAborted } from './support.js';
 
 const INTERVAL_MS = 500;
 const USER_ID = '507f1f77bcf86cd799439011';
@@ -85,6 +85,8 @@ async function useRunTimeJobs(locks: LockService, other: LockService): Promise<v
   await other.pauseJob('nightly', { reason: 'The bank is down' });
   const { paused, historyLostAt } = await locks.jobStatus('nightly');
   deepEqual([paused?.reason, historyLostAt], ['The bank is down', undefined]);
+  const listed = (await other.jobs()).find(({ key }) => key === 'jobs:nightly');
+  ok(listed?.states.some(({ code, label }) => code === 'paused' && label === 'paused'));
   await other.resumeJob('nightly', { pause: paused, skip: true });
   equal((await locks.jobStatus('nightly')).paused, undefined);
 
@@ -129,4 +131,14 @@ async function useRefresh(locks: LockService, other: LockService): Promise<void>
 
   await other.invalidate(cache, 'prices');
   equal(await read(locks), 2);
+
+  // A key that is too long to be locked is not cached.
+  const longKey = `search:${'x'.repeat(1_000)}`;
+  const warnings = await collectWarnings(async () => {
+    const search = () => locks.refresh(cache, longKey, { fresh: '1h' }, () => ++loads);
+    deepEqual([await search(), await search()], [3, 4]);
+    await other.invalidate(cache, longKey);
+  });
+  ok(warnings.length > 0);
+  await rejects(async () => locks.refresh(cache, 'user:undefined', { fresh: '1h' }, () => 0), LockKeyError);
 }

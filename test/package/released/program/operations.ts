@@ -31,5 +31,17 @@ export async function useOperations(): Promise<void> {
   await stock.release();
   deepEqual(await Promise.all([ordering, reading]), ['placed', 'read']);
 
+  await useReadLock(worker, admin);
   for (const app of apps) await app.close();
+}
+
+async function useReadLock(worker: LockService, admin: LockService): Promise<void> {
+  const older = await worker.acquire('catalog', { mode: 'shared' });
+  const { id } = await poll('the reader', async () => (await admin.inspect('catalog')).holders[0]);
+  const newer = await worker.acquire('catalog', { mode: 'shared' });
+
+  const { outcome, hasNewerReaders } = await admin.revoke('catalog', { id, reason: 'It hangs' });
+  deepEqual([outcome, hasNewerReaders], ['unknownHolder', true]);
+  deepEqual([older.signal.aborted, newer.signal.aborted], [false, false]);
+  for (const lease of [older, newer]) await lease.release();
 }

@@ -1,11 +1,10 @@
 // `strict`, and the fields of a warning. The mistake is always a write under a lock that is taken after BEGIN.
 import { deepEqual, rejects } from 'node:assert/strict';
-import { setImmediate } from 'node:timers/promises';
 import { Injectable } from '@nestjs/common';
 import { Locked, Locker, LockService, LockUsageError, memory } from 'nestjs-locked';
 import { fencedTransaction, joinTransactions, pgTransactions } from 'nestjs-locked/fencing';
 import { Pool } from 'pg';
-import { MEMORY_URL, POSTGRES_URL, startApp } from './support.js';
+import { collectWarnings, MEMORY_URL, POSTGRES_URL, startApp } from './support.js';
 
 const ID = 'fencing-inner-lock';
 const INSERT = 'INSERT INTO strict_sale VALUES ($1)';
@@ -61,23 +60,4 @@ async function useInLocker(pool: Pool): Promise<void> {
     isRefusal,
   );
   await locks.close();
-}
-
-/** Returns the warnings that `work` causes, instead of printing them. */
-async function collectWarnings(work: () => Promise<void>): Promise<object[]> {
-  const warnings: object[] = [];
-  const printers = process.listeners('warning');
-  process.removeAllListeners('warning');
-  process.on('warning', ({ name, id, unsafe }: Error & { id?: string; unsafe?: boolean }) => {
-    warnings.push({ name, id, unsafe });
-  });
-
-  try {
-    await work();
-    await setImmediate();
-    return warnings;
-  } finally {
-    process.removeAllListeners('warning');
-    for (const printer of printers) process.on('warning', printer);
-  }
 }

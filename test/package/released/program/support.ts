@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { type INestApplicationContext, Module, type ModuleMetadata } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { type Lease, type LockBackend, LockBackendError, LockModule } from 'nestjs-locked';
@@ -48,4 +48,23 @@ export async function poll<T>(description: string, find: () => Promise<T | undef
     await sleep(20);
   }
   throw new Error(`Timed out while waiting for ${description}.`);
+}
+
+/** Returns the warnings that `work` causes, instead of printing them. */
+export async function collectWarnings(work: () => Promise<void>): Promise<object[]> {
+  const warnings: object[] = [];
+  const printers = process.listeners('warning');
+  process.removeAllListeners('warning');
+  process.on('warning', ({ name, id, unsafe }: Error & { id?: string; unsafe?: boolean }) => {
+    warnings.push({ name, id, unsafe });
+  });
+
+  try {
+    await work();
+    await setImmediate();
+    return warnings;
+  } finally {
+    process.removeAllListeners('warning');
+    for (const printer of printers) process.on('warning', printer);
+  }
 }

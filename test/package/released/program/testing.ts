@@ -5,7 +5,7 @@ import { Cron } from '@nestjs/schedule';
 import { Test } from '@nestjs/testing';
 import { Locked } from 'nestjs-locked';
 import { currentTransaction, insideTransaction } from 'nestjs-locked/fencing';
-import { bindLocks, provideFakeLocks } from 'nestjs-locked/testing';
+import { bindLocks, type FakeLocks, provideFakeLocks } from 'nestjs-locked/testing';
 import { Pool } from 'pg';
 
 @Injectable()
@@ -36,7 +36,7 @@ export async function useTesting(): Promise<void> {
 }
 
 async function useTestingModule(): Promise<void> {
-  const fake = provideFakeLocks();
+  const fake: FakeLocks = provideFakeLocks();
   const module = await Test.createTestingModule({ providers: [Shop, ...fake.providers] }).compile();
   const shop = module.get(Shop);
 

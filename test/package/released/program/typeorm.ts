@@ -67,6 +67,14 @@ class Stock {
     await manager.update(ITEM, { id }, { stock: stock + 1 });
   }
 
+  @Locked(['typeorm-item:<first>', 'typeorm-item:<second>'], { transaction: true, maxHold: '30s' })
+  async restockBoth(first: number, second: number): Promise<void> {
+    await this.dataSource.transaction(async (manager) => {
+      await this.restock(first, manager);
+      await this.restock(second, manager);
+    });
+  }
+
   async save(id: number, isValid: boolean): Promise<void> {
     await this.items.save({ id, stock: 0 });
     if (!isValid) throw new Error('Not valid.');
@@ -113,12 +121,15 @@ async function useTransactions(): Promise<void> {
     LockUsageError,
   );
 
+  await stock.restockBoth(1, 3);
+  await rejects(stock.restockBoth(1, 404), { name: 'EntityNotFoundError' });
+
   const items = await plainTransaction(dataSource, (manager) => manager.find(ITEM, { order: { id: 'ASC' } }));
   deepEqual(
     items.map((item) => [item.id, item.stock]),
     [
-      [1, 1],
-      [3, 100],
+      [1, 2],
+      [3, 101],
       [5, 0],
     ],
   );
