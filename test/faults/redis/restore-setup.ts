@@ -11,7 +11,7 @@ export const LONG_LEASE = { lease: '10m' } as const;
 export const SHORT_PAUSE_MS = 1_000;
 
 /** The servers, proxies and Lockers of one test. */
-class Setup {
+export class Setup {
   readonly cleanups: (() => unknown)[] = [];
   readonly warnings: string[] = [];
 

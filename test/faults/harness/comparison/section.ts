@@ -33,9 +33,7 @@ const CONDITIONS = `### Conditions
 
 Every library has the same seed, a lease of ${count(LEASE_MS)} ms that is extended every ${RENEWAL_MS} ms, and an ioredis client with
 \`commandTimeout: ${CONNECTION.commandTimeout}\` and otherwise default settings. Libraries that poll retry after ${RETRY_MS} ms. The libraries run side by
-side, each with its own server. Quorums of several Redis servers are not compared.
-
-If ioredis reconnects while a restarted Redis is still loading its data, it waits 1 s. A lease this short expires during that wait.`;
+side, each with its own server. Quorums of several Redis servers are not compared.`;
 
 const VERIFICATION = 'The harness leaves a cell out if it cannot verify that the fault had its effect.';
 
