@@ -94,7 +94,7 @@ async function loadZookeeper(options: UrlOptions): Promise<LockBackend> {
   try {
     return openZookeeper(options, (await import('node-zookeeper-client')).default.createClient);
   } catch (cause) {
-    return throwDriverLoadError(cause, 'backend', 'node-zookeeper-client@1.2.1');
+    return throwDriverLoadError(cause, 'backend', '--save-exact node-zookeeper-client@1.2.1');
   }
 }
 

@@ -11,6 +11,8 @@ const TSC = [
   ...['--types', 'node', '--typeRoots', resolve('node_modules/@types')],
 ];
 
+const QUIET = ['--prefer-offline', '--no-audit', '--no-fund', '--ignore-scripts'];
+
 describe('the packed tarball, in an application with old drivers', () => {
   let packed: Packed;
 
@@ -19,8 +21,7 @@ describe('the packed tarball, in an application with old drivers', () => {
     await cp('test/package/old-drivers', packed.folder, { recursive: true });
     // npm fails if a version conflicts with a peer range, even for a driver that the application does not use for
     // locks.
-    const quiet = ['--prefer-offline', '--no-audit', '--no-fund', '--ignore-scripts'];
-    await runNpm(packed.folder, 'install', packed.tarball, ...quiet);
+    await runNpm(packed.folder, 'install', packed.tarball, ...QUIET);
   }, 300_000);
 
   afterAll(() => packed.remove());
@@ -44,7 +45,7 @@ describe('the packed tarball, in an application with old drivers', () => {
     ],
     [
       'zookeeper://127.0.0.1:1',
-      'node-zookeeper-client 1.1.1 is installed, but nestjs-locked requires exactly 1.2.1 or 1.1.3. Install a supported version of node-zookeeper-client.',
+      'node-zookeeper-client 1.1.1 is installed, but nestjs-locked requires exactly 1.2.1 or 1.1.3. Run: npm install --save-exact node-zookeeper-client@1.2.1',
     ],
   ] as const;
 
@@ -67,4 +68,37 @@ describe('the packed tarball, in an application with old drivers', () => {
     const relevantErrors = output.split('\n').filter((line) => /^(types\.ts|.*nestjs-locked\/)/.test(line));
     expect(relevantErrors).toEqual([]);
   }, 60_000);
+
+  describe('the advice to install node-zookeeper-client', () => {
+    const DRIVER = 'node-zookeeper-client';
+    /** A backend does not connect before its first use. */
+    const CREATE_BACKEND = `require('nestjs-locked/zookeeper').zookeeper({ url: 'zookeeper://127.0.0.1:1' })`;
+
+    const npm = (...args: string[]) => runNpm(packed.folder, ...args, ...QUIET);
+    const read = (path: string) => readFile(join(packed.folder, path), 'utf8');
+    const readPage = (page: string) => read(`node_modules/nestjs-locked/docs/${page}`);
+    const boot = async () => (await runNode(['boot.mjs', 'zookeeper://127.0.0.1:1'], { cwd: packed.folder })).output;
+
+    afterAll(() => npm('install', '--save-exact', `${DRIVER}@1.1.1`), 120_000);
+
+    it.each<[string, string[], () => Promise<string>]>([
+      ['the error for another version', ['install', `${DRIVER}@1.1.1`], boot],
+      ['the error for a missing driver', ['uninstall', DRIVER], boot],
+      ['the list of drivers', ['uninstall', DRIVER], () => readPage('backends/choose-a-backend.md')],
+      ['the page of ZooKeeper, after a range', ['install', `${DRIVER}@1.2.1`], () => readPage('backends/zookeeper.md')],
+    ])(
+      'saves exactly a supported version, from %s',
+      async (_, earlierCommand, getAdvice) => {
+        await npm(...earlierCommand);
+        const [command] = /(?<=npm )install [\w -]*node-zookeeper-client@[\d.]*\d/.exec(await getAdvice()) ?? [];
+        expect(command).toBeDefined();
+
+        await npm(...command!.split(' '));
+
+        expect(JSON.parse(await read('package.json'))).toMatchObject({ dependencies: { [DRIVER]: '1.2.1' } });
+        expect(await runNode(['--eval', CREATE_BACKEND], { cwd: packed.folder })).toEqual({ code: 0, output: '' });
+      },
+      120_000,
+    );
+  });
 });

@@ -4,7 +4,9 @@ import { join } from 'node:path';
 import { LockBackendError, LockOptionsError } from '../contract/errors.js';
 
 /** The driver versions that a backend supports. */
-export type VersionRequirement = { readonly minimum: string } | { readonly exact: readonly string[] };
+export type VersionRequirement =
+  | { readonly minimum: string }
+  | { readonly exact: readonly [recommended: string, ...others: string[]] };
 
 /**
  * Checks the installed version of a driver at run time. Version ranges in package.json cannot do this: npm refuses to
@@ -19,15 +21,16 @@ export function checkDriverVersion(name: string, requirement: VersionRequirement
   const isSupported =
     'exact' in requirement ? requirement.exact.includes(version) : !isOlder(version, requirement.minimum);
   if (isSupported) return;
-  const supportedVersions =
-    'exact' in requirement ? `exactly ${requirement.exact.join(' or ')}` : `${requirement.minimum} or newer`;
-  throw new LockBackendError(
-    `${name} ${version} is installed, but nestjs-locked requires ${supportedVersions}. Install a supported version of ${name}.`,
-    {
-      backend,
-      outcome: 'not-applied',
-    },
-  );
+
+  // Without `--save-exact`, npm saves a range, which allows the driver's next release.
+  const advice =
+    'exact' in requirement
+      ? `exactly ${requirement.exact.join(' or ')}. Run: npm install --save-exact ${name}@${requirement.exact[0]}`
+      : `${requirement.minimum} or newer. Install a supported version of ${name}.`;
+  throw new LockBackendError(`${name} ${version} is installed, but nestjs-locked requires ${advice}`, {
+    backend,
+    outcome: 'not-applied',
+  });
 }
 
 /**

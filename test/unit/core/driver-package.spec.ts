@@ -20,7 +20,7 @@ describe('checkDriverVersion', () => {
   it('rejects a newer version when an exact version is required', () => {
     expect(() => checkDriverVersion('ms', { exact: ['2.2.0', '2.1.3'] }, 'zookeeper')).not.toThrow();
     expect(() => checkDriverVersion('ms', { exact: ['2.1.2', '2.0.0'] }, 'zookeeper')).toThrow(
-      'requires exactly 2.1.2 or 2.0.0.',
+      'requires exactly 2.1.2 or 2.0.0. Run: npm install --save-exact ms@2.1.2',
     );
   });
 
