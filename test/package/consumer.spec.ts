@@ -1,3 +1,4 @@
+import { globSync } from 'node:fs';
 import { cp, readFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -84,6 +85,17 @@ describe('the packed tarball in a NestJS 11 application', () => {
 
   it('compiles in the application and in its tests', async () => {
     expect(await run(...TSC, 'nest-app.ts', 'checkout.test.ts', 'mocks.test.ts')).toEqual({ code: 0, output: '' });
+  }, 60_000);
+
+  it('compiles with the oldest TypeScript that the manual names', async () => {
+    const [, ...options] = TSC;
+    const declarations = globSync('node_modules/nestjs-locked/dist/commonjs/**/index.d.ts', { cwd: packed.folder });
+    const tsc = ['node_modules/typescript/bin/tsc', ...options, '--types', 'node', '--noEmit'];
+    const manual = await readFile('docs/reference/compatibility.md', 'utf8');
+    const oldest = /need TypeScript (\d+\.\d+) or newer/.exec(manual)?.[1];
+    expect((await run(...tsc, '--version')).output).toContain(`Version ${String(oldest)}.`);
+    expect(declarations).not.toEqual([]);
+    expect(await run(...tsc, 'nest-app.ts', ...declarations)).toEqual({ code: 0, output: '' });
   }, 60_000);
 
   it('serves a request through @Locked methods', async () => {

@@ -75,6 +75,21 @@ describe('the shop', () => {
     expect(log).toHaveBeenCalledTimes(3);
   });
 
+  it("sells exactly the stock with the README's version of the method", async () => {
+    const [method = ''] = await readCodeBlocks('README.md', 'Everyday use');
+    const code = `
+      import { ConflictException } from '@nestjs/common';
+      @Injectable()
+      export class ReadmeService {
+        @InjectRepository(Item) items;
+        ${method}
+      }`;
+    const services = [await startService<ShopService>(code), await startService<ShopService>(code)];
+    const sales = await Promise.allSettled(services.flatMap((service) => [1, 1, 1].map((id) => service.sell(id))));
+    expect(sales.filter(({ status }) => status === 'fulfilled')).toHaveLength(3);
+    expect(await readItems()).toEqual([{ stock: 0 }]);
+  });
+
   it('rejects another spelling of the ID, which locks a different key', async () => {
     const app = await shop.startInstance();
     await expect(app.get(shopService).sell('01' as never)).rejects.toMatchObject({ code: 'LOCK_KEY' });

@@ -16,6 +16,7 @@ import {
   Transport,
 } from '@nestjs/microservices';
 import { type Lease, LockService } from 'nestjs-locked';
+import { bindLocks } from 'nestjs-locked/testing';
 import { lastValueFrom } from 'rxjs';
 import ts from 'typescript';
 import { readCodeBlocks } from '../../support/manual.js';
@@ -26,7 +27,7 @@ import { importCode, replacePassage } from './import-example.js';
 const PAGE = 'docs/guides/environments.md';
 const MICROSERVICES = 'docs/integrations/message-consumers.md';
 const [application = ''] = await readCodeBlocks(PAGE, 'Environments');
-const [billing = ''] = await readCodeBlocks(PAGE, 'Namespaces');
+const [billing = '', ordersService = ''] = await readCodeBlocks(PAGE, 'Namespaces');
 const [controller = ''] = await readCodeBlocks(MICROSERVICES, 'Lock a message handler');
 const [requestHandler = '', gatewayModule = ''] = await readCodeBlocks(
   MICROSERVICES,
@@ -149,6 +150,21 @@ describe('namespaces', () => {
     expect(await canLock(other.on('shared'))).toBe(false);
     expect(await canLock(other)).toBe(true);
     expect(await canLock(staging.on('shared'))).toBe(true);
+  });
+
+  it('locks the shared entry in each method that uses the constant', async () => {
+    const { OrdersService } = await importCode<{
+      OrdersService: Type<Record<'ship' | 'cancel', (id: number) => Promise<void>>>;
+    }>(`
+      import { Injectable } from '@nestjs/common';
+      import { currentLease, Locked } from 'nestjs-locked';
+      const shipOrder = async () => console.log(currentLease().storeKey);
+      const cancelOrder = shipOrder;
+      ${ordersService}`);
+    const orders = bindLocks(new OrdersService(), await startService(billing));
+    await orders.ship(7);
+    await orders.cancel(7);
+    expect(log.mock.calls).toEqual([['shared-production:order:7'], ['shared-production:order:7']]);
   });
 
   it('lets each of two services with two instances handle a repeated event once', async () => {

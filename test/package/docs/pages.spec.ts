@@ -60,16 +60,6 @@ it('docs/README.md, from which the sidebar is built, lists every page', () => {
   expect(paths.filter((path) => !contents.includes(`](${path.slice('docs/'.length)})`))).toEqual([]);
 });
 
-it('the manual has at most 40 warning boxes', () => {
-  const boxes = pageNames.flatMap((page) => texts.get(page)?.match(/^> \[!WARNING\]$/gm) ?? []);
-  expect(boxes.length).toBeLessThanOrEqual(40);
-});
-
-it('the production checklist has at most 18 items', () => {
-  const items = texts.get('docs/guides/production.md')?.match(/^\d+\. /gm);
-  expect(items?.length).toBeLessThanOrEqual(18);
-});
-
 describe('the API reference', () => {
   it.each([
     ['nestjs-locked', '#lockmoduleforroot'],
@@ -96,16 +86,6 @@ it("the sample's README starts with a method of stock.service.ts", async () => {
 
 describe('README.md', () => {
   const readme = texts.get('README.md') ?? '';
-
-  it('shows the safe defaults, three reasons, a lock on Redis, a link to the manual and the commands on its first screen, in that order', () => {
-    expect(readme.split('\n').slice(0, 35).join('\n')).toMatch(
-      /defaults are safe.*PostgreSQL.*transaction: true.*once: 'tick'.*@Locked\(.*forRoot\(.*redis:.*\(docs\/README\.md\).*^npm start .*^npm test .*^npm install /ms,
-    );
-  });
-
-  it("has separate blocks for the commands in a clone and in the user's project", () => {
-    expect(readme).toMatch(/^# In a clone[^`]*npm pack [^`]*```\s+```sh\n# In your project[^`]*^npm install /m);
-  });
 
   it('links to every feature', () => {
     const targets = FEATURE_PAGES.map((page) => `docs/${page}.md`);

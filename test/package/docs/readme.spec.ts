@@ -128,7 +128,7 @@ describe('README.md', () => {
 
   /** @param schedule replaces the cron expression */
   async function importExamples(schedule?: string): Promise<Examples> {
-    const [service = '', setup = '', handlers = ''] = await readCodeBlocks('README.md', 'Everyday use');
+    const [, service = '', setup = '', handlers = ''] = await readCodeBlocks('README.md', 'Everyday use');
     return await importExample({
       'examples.ts': `${IMPORTS}
         import { currentTick, formatKey, Locked, LockModule, LockService } from 'nestjs-locked';

@@ -13,7 +13,7 @@ const SEARCHES = Object.entries({
   503: 'guides/busy-lost-unavailable.html',
   ttl: 'reference/leases.html',
   extend: 'reference/leases.html',
-  expire: 'reference/leases.html',
+  expire: 'reference/leases.html#when-a-lock-expires',
   sigterm: 'operations/shutdown.html',
   install: 'guides/quick-start.html',
   mutex: 'guides/lock-a-method.html',

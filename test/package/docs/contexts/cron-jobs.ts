@@ -25,9 +25,7 @@ export class SnippetBase {
   };
 }
 
+export const databaseModules = [TypeOrmModule.forRoot(options), TypeOrmModule.forFeature([Item])];
+
 /** The imports of the test module in which a snippet's methods run. */
-export const imports = [
-  TypeOrmModule.forRoot(options),
-  TypeOrmModule.forFeature([Item]),
-  LockModule.forRoot({ backend: memory() }),
-];
+export const imports = [...databaseModules, LockModule.forRoot({ backend: memory() })];
