@@ -5,7 +5,7 @@ import type { Type } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { type Job, Queue, Worker } from 'bullmq';
 import { LockModule } from 'nestjs-locked';
-import { importCode } from '../../package/docs/import-example.js';
+import { importCode, replacePassage } from '../../package/docs/import-example.js';
 import { readCodeBlocks } from '../../support/manual.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
@@ -25,9 +25,9 @@ afterAll(() => redis.stop());
 afterEach(() => jest.restoreAllMocks());
 
 /** Starts the processor of the manual, on a database whose first COMMIT fails. */
-async function startExample(stack: AsyncDisposableStack) {
+async function startExample(stack: AsyncDisposableStack, edit = (code: string) => code) {
   const [code = ''] = await readCodeBlocks('docs/integrations/bullmq.md', 'Update a job after its transaction');
-  const { PaymentsProcessor } = await importCode<{ PaymentsProcessor: Type<Processor> }>(code);
+  const { PaymentsProcessor } = await importCode<{ PaymentsProcessor: Type<Processor> }>(edit(code));
   const store = stack.adopt(await open('TypeORM'), async (opened) => {
     await opened.close();
   });
@@ -78,4 +78,20 @@ describe('the example of the BullMQ page, after a failed COMMIT', () => {
     expect(await job.getState()).toBe('completed');
     expect(await store.listPayments()).toEqual([id]);
   });
+});
+
+it('stores nothing of a failed store() whose error the processor catches, as the BullMQ page advises', async () => {
+  jest.spyOn(console, 'log').mockReturnValue(undefined);
+  await using stack = new AsyncDisposableStack();
+  const { store, connection } = await startExample(stack, (code) => {
+    const failing = replacePassage(code, /\[id\],\s+\);/, "$& throw new Error('The second step has failed.');");
+    return replacePassage(failing, 'await this.store(job.data.id);', 'try { $& } catch { return "skipped"; }');
+  });
+  const queue = stack.adopt(new Queue('payments', { connection }), (opened) => opened.close());
+
+  const job = await queue.add('pay', { id: randomUUID() });
+  await pollUntil('the job is completed', () => job.isCompleted());
+
+  expect(await queue.getJob(job.id!)).toMatchObject({ returnvalue: 'skipped' });
+  expect(await store.listPayments()).toEqual([]);
 });
