@@ -9,6 +9,7 @@
  */
 
 import { type EnclosingTransaction, enclosingTransaction } from '../async-context/enclosing-transaction.js';
+import { abortErrors } from '../contract/abort-errors.js';
 import { LockUsageError } from '../contract/errors.js';
 import { failIfUnhandled, findWarningError, warnIfUnhandled } from './rejection-listener.js';
 
@@ -76,6 +77,9 @@ export function toCallError(error: unknown): unknown {
   return callError;
 }
 
-function copyRefusal({ message, key, backend, cause, stack }: LockUsageError): LockUsageError {
-  return Object.assign(new LockUsageError(message, { key, backend, cause }), { stack });
+function copyRefusal(refusal: LockUsageError): LockUsageError {
+  const { message, key, backend, cause, stack } = refusal;
+  const copy = Object.assign(new LockUsageError(message, { key, backend, cause }), { stack });
+  if (abortErrors.has(refusal)) abortErrors.add(copy);
+  return copy;
 }

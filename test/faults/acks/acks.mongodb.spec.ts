@@ -1,9 +1,12 @@
+import { randomUUID } from 'node:crypto';
 import { jest } from '@jest/globals';
 import { type ClientSession, Mongoose, Schema } from 'mongoose';
+import { detached } from 'nestjs-locked';
 import { currentTransaction, mongooseTransactions } from 'nestjs-locked/fencing';
 import { MongodbReplicaSet } from '../../support/servers/mongodb-replica-set.js';
 import { declareAckRules } from './ack.rules.js';
-import { ackedAfter, useConsumers } from './consumer.fixture.js';
+import { ackedAfter, REJECTED, type Run, useConsumers } from './consumer.fixture.js';
+import { declareNackRules } from './nack.rules.js';
 
 jest.setTimeout(120_000);
 
@@ -39,6 +42,12 @@ async function open() {
     failNext,
     getSession,
     insert: (_id: string) => Event.create({ _id }),
+    /** Fails with a write conflict, which aborts the current transaction. */
+    async conflict() {
+      const _id = randomUUID();
+      await other.collection<{ _id: string }>('events').insertOne({ _id }, { session: null as never });
+      await Event.create({ _id });
+    },
     async failCommit() {
       // The server leaves the transaction open after a fail point, and the next holder would wait for it.
       const { id } = getSession();
@@ -119,5 +128,75 @@ describe('an ack in a transaction of Mongoose', () => {
     const id = await consumer.send();
     expect(await consumer.finish()).toEqual(ackedAfter(3));
     expect(await store.has(id)).toBe(true);
+  });
+});
+
+describe('a nack in a transaction of Mongoose', () => {
+  declareNackRules(start, open, it);
+
+  it.each(['returns', 'rethrows'])(
+    'is not followed by a repeat if the handler %s after a write conflict',
+    async (ending) => {
+      const store = await open();
+      const deliveries: boolean[] = [];
+      await using consumer = await start(store, async ({ id, count, channel, message, ack }) => {
+        deliveries.push(message.fields.redelivered);
+
+        try {
+          await store.insert(id);
+          if (count === 1) await store.conflict();
+          ack();
+        } catch (error) {
+          channel.nack(message);
+          if (ending === 'rethrows') throw error;
+        }
+      });
+      const id = await consumer.send();
+      await consumer.waitForRuns(2);
+
+      expect(deliveries).toEqual([false, true]);
+      expect(await consumer.finish()).toEqual(ackedAfter(2));
+      expect(consumer.outcomes[0]).toEqual(ending === 'returns' ? undefined : expect.objectContaining({ code: 112 }));
+      expect(await store.has(id)).toBe(true);
+    },
+  );
+
+  const reject = ({ channel, message }: Run): void => channel.reject(message, false);
+  const rejectElsewhere = (run: Run): void => detached(() => reject(run));
+  const FAILURE = expect.objectContaining({ message: expect.stringContaining('has been returned to RabbitMQ') });
+
+  it.each([
+    ['an event that other code has rejected', 'transaction', rejectElsewhere, undefined],
+    ['a request that its handler has rejected', 'request', reject, undefined],
+    ['a request that other code has rejected, and fails its call', 'request', rejectElsewhere, FAILURE],
+    ['a service that has rejected the event, and fails its call', 'plain', reject, FAILURE],
+  ] as const)('does not repeat the transaction of %s', async (_name, pattern, settle, outcome) => {
+    const store = await open();
+    let attempts = 0;
+    await using consumer = await start(store, (run) =>
+      run.service.transact(run.id, async () => {
+        await store.insert(run.id);
+        if (++attempts === 1) await store.conflict().catch(() => settle(run));
+      }),
+    );
+    const id = await consumer.send(pattern);
+    await consumer.waitForDeadLetter();
+    await consumer.waitForOutcomes(1);
+
+    expect(consumer.outcomes).toEqual([outcome]);
+    expect(await consumer.finish()).toEqual(REJECTED);
+    expect(await store.has(id)).toBe(false);
+  });
+
+  it('repeats a service that the handler calls after its nack', async () => {
+    const store = await open();
+    let attempts = 0;
+    await using consumer = await start(store, (run) => {
+      reject(run);
+      return run.service.transact(run.id, () => (++attempts === 1 ? store.conflict() : store.insert(run.id)));
+    });
+    const id = await consumer.send('plain');
+    await consumer.waitForOutcomes(1);
+    expect([attempts, await store.has(id)]).toEqual([2, true]);
   });
 });

@@ -29,6 +29,8 @@ export interface SqlStore extends Store {
   query(sql: string): Promise<unknown>;
   /** Makes the next COMMIT fail that stores a row in `payment`, the table of the manual's examples. */
   failNextPayment(): Promise<unknown>;
+  /** Makes the next `count` queries fail that store a row in `payment`. */
+  failPaymentQueries(count: number): Promise<unknown>;
   listPayments(): Promise<unknown[]>;
 }
 
@@ -36,7 +38,8 @@ const TABLES = {
   nestjs_locked_fences: fenceTableDdl('postgres'),
   events: 'CREATE TABLE events (id text PRIMARY KEY)',
   deferred: 'CREATE TABLE deferred (id bigint UNIQUE DEFERRABLE INITIALLY DEFERRED)',
-  payment: 'CREATE TABLE payment (id text PRIMARY KEY)',
+  payment: "CREATE TABLE payment (id text PRIMARY KEY CHECK (id <> 'invalid'))",
+  attempt: 'CREATE TABLE attempt (id text PRIMARY KEY, count int)',
 };
 
 /** A rollback does not reset the sequence, so the trigger fails only once. */
@@ -49,6 +52,12 @@ const FAIL_NEXT_PAYMENT = `
     $$ BEGIN IF nextval('commits') = 1 THEN RAISE 'COMMIT has failed.'; END IF; RETURN NULL; END $$;
   CREATE CONSTRAINT TRIGGER fail_once AFTER INSERT ON payment INITIALLY DEFERRED
     FOR EACH ROW EXECUTE FUNCTION fail_once()`;
+
+const createFailingQueries = (count: number): string => `
+  CREATE SEQUENCE queries;
+  CREATE FUNCTION fail_queries() RETURNS trigger SECURITY DEFINER LANGUAGE plpgsql AS
+    $$ BEGIN IF nextval('queries') <= ${count} THEN RAISE 'The query has failed.'; END IF; RETURN NULL; END $$;
+  CREATE TRIGGER fail_queries AFTER INSERT ON payment FOR EACH ROW EXECUTE FUNCTION fail_queries()`;
 
 /** Starts PostgreSQL for the file, and returns a function that opens TypeORM, or a client of `openClient()`. */
 export function usePostgresStores(): (client: string) => Promise<SqlStore> {
@@ -72,6 +81,7 @@ export function usePostgresStores(): (client: string) => Promise<SqlStore> {
       hideCommit: () => void proxy.dropNextReply((request) => request.includes('COMMIT')),
       has: async (id) => (await administer(`SELECT 1 FROM events WHERE id = '${id}'`)).length > 0,
       failNextPayment: () => administer(FAIL_NEXT_PAYMENT),
+      failPaymentQueries: (count) => administer(createFailingQueries(count)),
       listPayments: async () => (await administer('SELECT id FROM payment ORDER BY id')).map((row) => row['id']),
       close: () => client.close().then(() => proxy.close()),
     };
