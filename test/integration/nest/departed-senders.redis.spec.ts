@@ -12,21 +12,25 @@ import {
   Injectable,
   Logger,
   Module,
+  Next,
   Post,
+  Res,
+  type Type,
   UseGuards,
   UseInterceptors,
 } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { ExpressAdapter } from '@nestjs/platform-express';
-import { FastifyAdapter } from '@nestjs/platform-fastify';
+import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';
 import { type Observable, of } from 'rxjs';
 import { Locked, Locker, LockModule, LockService, UseLock } from 'nestjs-locked';
 import { redis } from 'nestjs-locked/redis';
 import { getLocker } from '../../../lib/nest/service/lock.service.js';
 import { Gate } from '../../support/gate.js';
-import { until } from '../../support/nest/application.js';
+import { until, wrapMethod } from '../../support/nest/application.js';
 import { RedisKeyspace } from '../../support/servers/redis-keyspace.js';
 import { startServer } from '../../support/servers/start-server.js';
+import { tracing } from './tracing.js';
 
 interface Request {
   readonly headers: Readonly<Record<string, string | undefined>>;
@@ -114,11 +118,107 @@ class Hooks {
     return of(started.push(name));
   }
 
+  @Post('service-with-res')
+  async serviceWithResponse(@Body('name') name: string, @Res({ passthrough: true }) _response: unknown): Promise<void> {
+    await this.payments.record(name);
+  }
+
   @Post('service')
   async service(@Body('name') name: string): Promise<void> {
     await this.payments.record(name);
   }
 }
+
+/** Replaces the method with one that has another name, and keeps its metadata. */
+const wrapWithMetadata: MethodDecorator = (target, property, descriptor) => {
+  const method = descriptor.value as object;
+  wrapMethod(target, property, descriptor);
+  for (const key of Reflect.getMetadataKeys(method) as unknown[]) {
+    Reflect.defineMetadata(key, Reflect.getMetadata(key, method), descriptor.value as object);
+  }
+};
+
+/** Waits for the end of the response, as a proxy does. If that event has passed, it waits until the test ends. */
+async function runUntilClosed(): Promise<void> {
+  started.push('sent');
+  await Promise.race([once(response, 'close'), handlerGate.opened]);
+}
+
+/** Creates handlers that receive the response, and one that does not. */
+function createProxyController(path: string, lock: MethodDecorator): Type {
+  class Base {
+    @Post('inherited')
+    @lock
+    @wrapMethod
+    async inherited(@Res() _response: unknown): Promise<void> {
+      await runUntilClosed();
+    }
+  }
+
+  @Controller(path)
+  @UseGuards(guard)
+  class Proxies extends Base {
+    constructor() {
+      super();
+      this.traced = (tracing.instanceDecorator(this) as this).traced;
+    }
+
+    @Post('res')
+    @lock
+    async res(@Res() _response: unknown): Promise<void> {
+      await runUntilClosed();
+    }
+
+    @Post('passthrough')
+    @lock
+    async passthrough(@Res({ passthrough: true }) _response: unknown): Promise<void> {
+      await runUntilClosed();
+    }
+
+    @Post('next')
+    @lock
+    async next(@Next() _next: unknown): Promise<void> {
+      await runUntilClosed();
+    }
+
+    @Post('wrapped-below')
+    @lock
+    @wrapMethod
+    async wrappedBelow(@Res() _response: unknown): Promise<void> {
+      await runUntilClosed();
+    }
+
+    @Post('wrapped-above')
+    @wrapWithMetadata
+    @lock
+    async wrappedAbove(@Res() _response: unknown): Promise<void> {
+      await runUntilClosed();
+    }
+
+    @Post('traced')
+    @lock
+    async traced(@Res() _response: unknown): Promise<void> {
+      await runUntilClosed();
+    }
+
+    @Post('wrapped-without-res')
+    @lock
+    @wrapMethod
+    async wrappedWithoutResponse(@Body('name') name: string): Promise<void> {
+      await run(name);
+    }
+  }
+
+  return Proxies;
+}
+
+const PROXY_CONTROLLERS = [
+  createProxyController('locked', Locked('order') as MethodDecorator),
+  createProxyController(
+    'use-lock',
+    UseLock(() => 'order'),
+  ),
+];
 
 interface Sent {
   /** Resolves to the status of the response. It stays pending if there is none. */
@@ -166,6 +266,20 @@ afterAll(async () => {
   await keyspace.remove();
   await server.stop();
 });
+beforeEach(() => {
+  [guardGate, handlerGate, guardedCount, started] = [new Gate(), new Gate(), 0, []];
+});
+
+function createRootModule(): Type {
+  @Module({
+    imports: [LockModule.forRoot({ backend: createBackend() })],
+    controllers: [Hooks, ...PROXY_CONTROLLERS],
+    providers: [Payments],
+  })
+  class AppModule {}
+
+  return AppModule;
+}
 
 describe.each([
   ['Express', () => new ExpressAdapter(), overHttp1],
@@ -180,16 +294,8 @@ describe.each([
   let lines: unknown[];
 
   beforeEach(async () => {
-    [guardGate, handlerGate, guardedCount, started, lines] = [new Gate(), new Gate(), 0, [], []];
-
-    @Module({
-      imports: [LockModule.forRoot({ backend: createBackend() })],
-      controllers: [Hooks],
-      providers: [Payments],
-    })
-    class AppModule {}
-
-    app = await NestFactory.create(AppModule, createAdapter(), { logger: false });
+    lines = [];
+    app = await NestFactory.create(createRootModule(), createAdapter(), { logger: false });
     // The whole body arrives before its parser starts, as it does behind a session store.
     app.use((request: IncomingMessage, _response: unknown, next: () => void) => {
       if (request.headers['x-delay']) void until(() => request.complete).then(() => next());
@@ -251,6 +357,34 @@ describe.each([
       expect([started, lines]).toEqual([['no body'], []]);
     });
 
+    it.each(['res', 'passthrough', 'next', 'wrapped-below', 'wrapped-above', 'traced', 'inherited'])(
+      'does not start a handler that receives the response if its client has left: %s',
+      async (handler) => {
+        await (await send(`${route}/${handler}`)).hangUp();
+        guardGate.open();
+        await waitForOutcome();
+        expect([started, lines]).toEqual([[], [DROPPED]]);
+        expect(await otherProcess.using('order', () => 'free')).toBe('free');
+      },
+    );
+
+    it('keeps the lock of a handler with @Res() until its client leaves', async () => {
+      guardGate.open();
+      const { hangUp } = await send(`${route}/res`);
+      await waitForOutcome();
+      expect(await otherProcess.tryAcquire('order')).toBeUndefined();
+      await hangUp();
+      expect(await otherProcess.using('order', () => 'free')).toBe('free');
+      expect([started, lines]).toEqual([['sent'], []]);
+    });
+
+    it('runs a wrapped handler without @Res(), although its sender has hung up', async () => {
+      await (await send(`${route}/wrapped-without-res`)).hangUp();
+      guardGate.open();
+      await waitForOutcome();
+      expect([started, lines]).toEqual([['sent'], []]);
+    });
+
     it('keeps waiting for a busy key after an early successful response', async () => {
       await otherProcess.using('order', async () => {
         const { status, closed } = await send(route, { headers: { prefer: 'respond-async' } });
@@ -302,6 +436,20 @@ describe.each([
         expect(started).toEqual(['failed']);
       },
     );
+
+    // HTTP/2 has no chunked encoding.
+    if (sendOver === overHttp1) {
+      it('counts an empty chunked body as unread', async () => {
+        const headers = { prefer: 'respond-async', 'content-type': 'text/csv', 'transfer-encoding': 'chunked' };
+        await otherProcess.using('order', async () => {
+          const { closed } = await send(route, { name: '', headers });
+          guardGate.open();
+          await closed;
+        });
+        await until(() => started.length > 0);
+        expect(started).toEqual(['failed']);
+      });
+    }
 
     it('does not run after a 408', async () => {
       const { status, closed } = await send(route, { headers: { prefer: 'respond-async' } });
@@ -359,14 +507,41 @@ describe.each([
     },
   );
 
-  it('runs in the end if the lock is on a service, although its sender gives up', async () => {
+  it.each(['service', 'service-with-res'])(
+    'runs in the end if the lock is on a service, although its sender gives up: %s',
+    async (route) => {
+      guardGate.open();
+      await locks.using('order', async () => {
+        const { hangUp } = await send(route);
+        await until(() => countWaiters() === 1);
+        await hangUp();
+      });
+      await waitForOutcome();
+      expect([started, lines]).toEqual([['sent'], []]);
+    },
+  );
+});
+
+describe.each(['locked', 'use-lock'])("a request of Fastify's inject() to the route %s", (route) => {
+  let app: NestFastifyApplication;
+
+  beforeEach(async () => {
+    app = await NestFactory.create<NestFastifyApplication>(createRootModule(), new FastifyAdapter(), { logger: false });
+    await app.init();
     guardGate.open();
-    await locks.using('order', async () => {
-      const { hangUp } = await send('service');
-      await until(() => countWaiters() === 1);
-      await hangUp();
-    });
-    await waitForOutcome();
-    expect([started, lines]).toEqual([['sent'], []]);
+    handlerGate.open();
+  });
+  afterEach(() => app.close());
+
+  it.each([
+    ['with a body', { payload: { name: 'sent' } }, 'sent'],
+    ['without a body', {}, 'no body'],
+  ])('keeps waiting for a busy key after an early successful response: %s', async (_name, body, expected) => {
+    const lease = await app.get(LockService).acquire('order');
+    const reply = await app.inject({ method: 'POST', url: `/${route}`, headers: { prefer: 'respond-async' }, ...body });
+    await lease.release();
+
+    await until(() => started.length > 0);
+    expect([reply.body, started]).toEqual(['accepted', [expected]]);
   });
 });
