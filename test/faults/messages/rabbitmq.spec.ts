@@ -12,6 +12,8 @@ import {
 } from '../../support/nestjs-version.js';
 import { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { firstInQuickRun, IS_FULL_RUN, oneInQuickRun } from '../../support/rounds.js';
+import { pollUntil } from '../../support/timing/poll-until.js';
+import { PAYMENT_PROVIDERS, startEarlyWorker } from './early-worker.js';
 import { allProcessed, type ConsumerConfig, orders, TEST_TIMEOUT_MS } from './fleet.js';
 import { useRabbitMq } from './rabbitmq.fixture.js';
 
@@ -316,6 +318,22 @@ describe('RabbitMQ with auto-ack', () => {
       await send(orders(40, () => ({ order: 'busy', workMs: 100 })));
       await fleet.waitFor('received', 40);
       expect(await finish()).toEqual({ ...allProcessed(40), ...EMPTY });
+    },
+  );
+});
+
+describe('a hybrid application that starts its microservices before it listens', () => {
+  it.each(Object.entries(PAYMENT_PROVIDERS))(
+    'handles the queued events with a service from %s',
+    async (_name, provide) => {
+      await send(busy(20));
+      await using worker = await startEarlyWorker(provide(), rabbit.transportOptions());
+      await pollUntil('all events are handled', () => Promise.resolve(worker.outcomes.length === 20));
+
+      await worker.app.listen(0, '127.0.0.1');
+      await send(busy(1));
+      await pollUntil('a later event is handled', () => Promise.resolve(worker.outcomes.length === 21));
+      expect(worker.outcomes).toEqual(Array(21).fill('order:busy'));
     },
   );
 });

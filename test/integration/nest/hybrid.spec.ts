@@ -181,3 +181,14 @@ it("a hybrid application's global filter handles the lock errors of a microservi
   client?.close();
   await app.close();
 });
+
+it('a hybrid application still refuses to start with an instance that cannot be bound', async () => {
+  const frozen = { provide: Service, useValue: Object.freeze(new Service()) };
+  let isConnected = false;
+  const starting = serve({ providers: [frozen] }, (hybrid) => {
+    hybrid.connectMicroservice({ transport: Transport.TCP, options: { host: '127.0.0.1', port: 0 } });
+    isConnected = true;
+  });
+  await expect(starting).rejects.toThrow(/Service\.pay is @Locked, but .* is frozen/);
+  expect(isConnected).toBe(true);
+});
