@@ -58,7 +58,7 @@ export const DESCRIPTIONS: Record<string, [message: string, causeAndFix: string]
   ],
   'fencing-refused-call': [
     '… made a call that was refused, because its transaction was already open',
-    'Add the key to the outer method, or make the call in [`afterCommit()`](joined-methods.md#aftercommit).',
+    'Add the key to the outer method. Both keys need [the same `backend` and `namespace`](joined-methods.md#which-calls-join) everywhere they are locked. Make the call in [`afterCommit()`](joined-methods.md#aftercommit) only if the outer method should commit even when the call fails.',
   ],
   'fencing-overlapping-parts': [
     '… ran two nested transactions or joined methods at the same time',
@@ -66,7 +66,7 @@ export const DESCRIPTIONS: Record<string, [message: string, causeAndFix: string]
   ],
   'fencing-inner-lock': [
     '… wrote in its transaction under a lock that was taken after BEGIN',
-    'Add the key to the method that begins the transaction, or call `once()` outside the transaction.',
+    'Add the key to the method that begins the transaction, or call `once()` outside the transaction. Both keys need [the same `backend` and `namespace`](joined-methods.md#which-calls-join) everywhere they are locked.',
   ],
   'fencing-session-lock': [
     '… took a session lock (`pg_advisory_lock` or `GET_LOCK`) on a connection that has joined its transaction',
@@ -235,7 +235,7 @@ export const DESCRIPTIONS: Record<string, [message: string, causeAndFix: string]
   ],
   'module-lock-in-transaction': [
     '… acquires its lock inside a transaction, or read and then wrote in a transaction that began before the lock',
-    '[Lock all keys on the method that begins the transaction](outer-transactions.md), with `transaction: true`, above any `@Transactional`.',
+    '[Lock all keys on the method that begins the transaction](outer-transactions.md), with `transaction: true`, above any `@Transactional`. All keys need [the same `backend` and `namespace`](joined-methods.md#which-calls-join) everywhere they are locked.',
   ],
   'module-lock-beside-transaction': [
     '… inside a transaction',

@@ -1,17 +1,21 @@
 // Each test makes a mistake, reads the first advice of its error, takes that advice, and checks the data.
-import { afterCommit } from 'nestjs-locked';
+import { jest } from '@jest/globals';
+import { Logger } from '@nestjs/common';
+import { afterCommit, memory } from 'nestjs-locked';
 import { captureWarnings } from '../../../support/capture-warnings.js';
 import type { useBank } from '../../../support/fencing/bank.fixture.js';
 import { DECLINED, deposit, useApplication } from './application.fixture.js';
 import type { Client, Queries } from './clients.fixture.js';
 import { UNCHANGED } from './describe-outer-transactions.js';
-import { FencedShop, Jobs, Shop, STOCK, WALLET, type Work } from './shop.fixture.js';
+import { defineCheckout, FencedShop, Jobs, Shop, STOCK, WALLET, type Work } from './shop.fixture.js';
 
 /** These patterns start with the end of the problem, so that no other advice comes first. */
 export const LOCK_ALL_KEYS =
   /(?:writes?|released|rolled back)\. Lock all keys on the method that begins the transaction, with `transaction: true`/;
 const MOVE_OUT_OF_JOB =
   /(?:writes?|released|rolled back|backend '\w+')\. Move the transaction from the job, .* to a method that locks all keys with `transaction: true`/;
+const USE_ONE_BACKEND =
+  /(?:writes?|backend '\w+')\. A transaction covers .* Give both keys the same `backend` and `namespace` everywhere they are locked, and lock both/;
 const CALL_OUTSIDE = /lost\. Call once\(\) after the commit, or before the transaction begins, and give the task a/;
 
 /** Places six orders at once, of which every second is declined after it has taken its item. */
@@ -73,6 +77,50 @@ export function describeAdvice(bank: ReturnType<typeof useBank>, open: () => Pro
         const job = runJob('plain-job', () => fenced().stock(() => sell(getServices(), app.client.pool)));
         await expect(job).rejects.toThrow(/Add th\w+ key|Lock all keys/);
       });
+    });
+
+    describe.each([{ backend: 'second' }, { namespace: 'second' }])('for an inner key with %j', (options) => {
+      const Before = defineCheckout({}, options);
+      const After = defineCheckout(options, options);
+
+      beforeEach(() =>
+        app.restart({ backend: undefined, backends: { default: memory(), second: memory() } }, [Before, After]),
+      );
+
+      it.each(['plain', 'using', 'fenced'] as const)(
+        'of a %s call pays only the orders that are in stock',
+        async (kind) => {
+          const order = (checkout: InstanceType<typeof Before>, isDeclined = false) =>
+            checkout.place(async () => {
+              await deposit(app.client.pool, WALLET);
+              await checkout[kind](async () => {
+                await deposit(app.client.pool, STOCK);
+                if (isDeclined) throw DECLINED;
+              });
+            });
+
+          const mistake = order(app.get(Before));
+          await expect(mistake).rejects.toThrow(USE_ONE_BACKEND);
+          await expect(mistake).rejects.not.toThrow(/afterCommit|Add th\w+ key/);
+          expect(await bank.balances()).toEqual(UNCHANGED);
+
+          const restock = () => app.get(After).fenced(() => deposit(app.client.pool, STOCK));
+          await Promise.all([placeOrders((isDeclined) => order(app.get(After), isDeclined)), restock()]);
+          expect([await bank.balances(), warnings]).toEqual([[104, 103, 100], []]);
+        },
+      );
+    });
+
+    it('says that the outer method commits if a call in afterCommit() fails', async () => {
+      const takeStock = () => fenced().stock(() => Promise.reject(DECLINED));
+      await expect(fenced().wallet(takeStock)).rejects.toThrow(
+        'Add that key to the outer method. Call the inner method in afterCommit() only if the outer one should commit even when',
+      );
+
+      const logError = jest.spyOn(Logger.prototype, 'error').mockReturnValue(undefined);
+      await fenced().wallet(() => deposit(app.client.pool, WALLET).then(() => afterCommit(takeStock)));
+      expect([await bank.balances(), logError.mock.calls.length]).toEqual([[100, 101, 100], 1]);
+      logError.mockRestore();
     });
 
     it('is not `transaction: true` on the inner method, which commits although its caller fails', async () => {

@@ -1,8 +1,8 @@
 // Methods that differ only in their locks. Each test passes their bodies.
-import { Injectable } from '@nestjs/common';
+import { Inject, Injectable } from '@nestjs/common';
 import { OnEvent } from '@nestjs/event-emitter';
 import { Interval } from '@nestjs/schedule';
-import { Locked } from 'nestjs-locked';
+import { Locked, LockService } from 'nestjs-locked';
 
 export type Work = () => Promise<unknown>;
 
@@ -74,4 +74,39 @@ export class Jobs {
   async fenced(): Promise<void> {
     await this.work();
   }
+}
+
+interface KeyLocation {
+  readonly backend?: string;
+  readonly namespace?: string;
+}
+
+/** Defines a service whose `place()` locks both keys with the first options. Its other methods lock one with the second. */
+export function defineCheckout(outer: KeyLocation, inner: KeyLocation) {
+  @Injectable()
+  class Checkout {
+    constructor(@Inject(LockService) readonly locks: LockService) {}
+
+    @Locked(['stock', 'wallet'], { ...outer, transaction: true })
+    async place(work: Work): Promise<unknown> {
+      return await work();
+    }
+
+    @Locked('stock', inner)
+    async plain(work: Work): Promise<unknown> {
+      return await work();
+    }
+
+    @Locked('stock', { ...inner, transaction: true })
+    async fenced(work: Work): Promise<unknown> {
+      return await work();
+    }
+
+    async using(work: Work): Promise<unknown> {
+      const { backend = 'default', ...options } = inner;
+      return await this.locks.on(backend).using('stock', options, work);
+    }
+  }
+
+  return Checkout;
 }
