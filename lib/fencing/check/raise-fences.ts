@@ -27,10 +27,17 @@ export async function raiseFences(
   }
 }
 
+export function describeBackendMismatch(backend: string): string {
+  return (
+    `This key is fenced by tokens from a different kind of backend than '${backend}'. ` +
+    'If you moved only this key to another backend, call resetFence(). If you moved all keys, reset all fences at once, ' +
+    'as in "Move the locks" in nestjs-locked/docs/operations/maintenance.md.'
+  );
+}
+
 export function createBackendMismatchError(fence: FencingToken): LockUsageError {
   const message =
-    `This key is fenced by tokens from a different kind of backend than '${fence.backend}'. ` +
-    'If you moved the key to another backend, call resetFence(). ' +
+    `${describeBackendMismatch(fence.backend)} ` +
     'If you use guard(), also check that `execute` returns the number of affected rows.';
   return new LockUsageError(message, { key: fence.storeKey, backend: fence.backend });
 }

@@ -9,6 +9,7 @@ import { fencedTransaction } from '../../../lib/backends/typeorm/index.js';
 import { Locker, LockUsageError, StaleTokenError } from '../../../lib/core/index.js';
 import { type FenceExecutor, guard, parseFencingToken, resetFence } from '../../../lib/fencing/index.js';
 import { FencingFixture, sell, readSold, createStock, FIXTURE_ENGINES } from '../../support/fencing/fencing.fixture.js';
+import { POINTER_TO_MOVE, readResetOfAllFences } from '../../support/fencing/reset-all-fences.js';
 import { RedisKeyspace } from '../../support/servers/redis-keyspace.js';
 import { type Server, startServer } from '../../support/servers/start-server.js';
 
@@ -93,6 +94,25 @@ describe('fencing with leases from different backends', () => {
       expect(await readSold(dataSource, id)).toBe(2);
       await old.release();
       await next.release();
+    });
+
+    it('moves all fences to another backend with the statement to which the error points', async () => {
+      const stocks = [await createStock(dataSource), await createStock(dataSource)];
+      const sellOn = (locker: Locker, { id, key }: (typeof stocks)[number]) =>
+        locker.using(key, (lease) => fencedTransaction(dataSource, lease, sell(id)));
+
+      for (const stock of stocks) {
+        await sellOn(lockers.redis, stock);
+        await expect(sellOn(lockers.sqlite, stock)).rejects.toThrow(POINTER_TO_MOVE);
+      }
+
+      const [statement = ''] = await readResetOfAllFences();
+      await dataSource.query(statement.replace("'postgres'", "'sqlite'"));
+
+      for (const stock of stocks) {
+        await sellOn(lockers.sqlite, stock);
+        expect(await readSold(dataSource, stock.id)).toBe(2);
+      }
     });
 
     it('can reset a fence that does not exist yet, and accepts smaller tokens after a reset', async () => {

@@ -5,6 +5,7 @@
 import type { ClientSession, Collection, Db, MongoClient } from 'mongodb';
 import { LockUsageError } from '../../../core/contract/errors.js';
 import type { FencingToken } from '../../check/fencing-token.js';
+import { describeBackendMismatch } from '../../check/raise-fences.js';
 import { validateCollectionName } from './collection-name.js';
 import { rejectStaleToken } from '../../check/stale-token.js';
 
@@ -83,12 +84,7 @@ export async function raiseFences(
     const stored = await collection.findOne({ _id }, { session });
     if (stored?.backend === backend) throw rejectStaleToken({ storeKey: _id, backend, token });
 
-    if (stored) {
-      const message =
-        `This key is fenced by tokens from a different kind of backend than '${backend}'. ` +
-        'If you moved the key to another backend, call resetFence().';
-      throw new LockUsageError(message, { key: _id, backend });
-    }
+    if (stored) throw new LockUsageError(describeBackendMismatch(backend), { key: _id, backend });
 
     await collection.insertOne({ _id, backend, token, raised: 1 }, { session });
   }

@@ -1,9 +1,11 @@
+import { runInThisContext } from 'node:vm';
 import { jest } from '@jest/globals';
 import type { ClientSession } from 'mongodb';
 import { Schema } from 'mongoose';
 import { fencedTransaction, fencedUpdate, guard, resetFence } from '../../../../../lib/backends/mongodb/index.js';
 import { type Lease, StaleTokenError } from '../../../../../lib/core/index.js';
 import { parseFencingToken } from '../../../../../lib/fencing/index.js';
+import { POINTER_TO_MOVE, readResetOfAllFences } from '../../../../support/fencing/reset-all-fences.js';
 import { MongodbReplicaSet } from '../../../../support/servers/mongodb-replica-set.js';
 import { pollUntil } from '../../../../support/timing/poll-until.js';
 import { useFencing } from './fencing.fixture.js';
@@ -92,6 +94,20 @@ describe('fencing in a MongoDB transaction', () => {
       await expect(fencedTransaction(fixture.db, newer, sell)).rejects.toThrow('call resetFence()');
       await resetFence('sku:lamp', newer.backend, fixture.db);
       await fencedTransaction(fixture.db, newer, sell);
+      expect(await fixture.remaining()).toBe(9);
+    });
+
+    it('accepts another kind of backend for all keys after the statement to which the error points', async () => {
+      const set = await fixture.createLocker().acquire(['a', 'sku:lamp']);
+      for (const { storeKey } of set.leases) await resetFence(storeKey, 'redis', fixture.db);
+      await expect(fencedTransaction(fixture.db, set, sell)).rejects.toThrow(POINTER_TO_MOVE);
+
+      const [, statement = ''] = await readResetOfAllFences();
+      const source = `(db) => ${statement.replace("'postgres'", `'${set.leases[0]?.backend}'`)}`;
+      const runInShell = runInThisContext(source) as (db: object) => Promise<unknown>;
+      await runInShell({ getCollection: (name: string) => fixture.db.collection(name) });
+
+      await fencedTransaction(fixture.db, set, sell);
       expect(await fixture.remaining()).toBe(9);
     });
   });
