@@ -1,6 +1,7 @@
 import { LockKeyError, LockUsageError } from '../core/contract/errors.js';
 import { isCodeOnlyValue, toKeyPart, type UsageErrorFactory } from '../core/keys/part.validator.js';
 import type { DefaultValues, ResolvedPlaceholder } from './argument.resolver.js';
+import { rewriteExpression } from './template.parser.js';
 
 const ADVICE = {
   forArray: 'To lock each element, use a key function.',
@@ -54,22 +55,29 @@ export function readPart(
  * Follows the property path. Reads only own properties and the getters of classes, so that a polluted prototype cannot
  * affect the key.
  */
-function readPath(start: unknown, { text, path }: ResolvedPlaceholder, createUsageError: UsageErrorFactory): unknown {
+function readPath(start: unknown, placeholder: ResolvedPlaceholder, createUsageError: UsageErrorFactory): unknown {
   let value = start;
-  for (const segment of path) {
+  for (const segment of placeholder.path) {
     if (value === undefined || value === null || !(Object.hasOwn(value, segment) || hasClassGetter(value, segment))) {
       const isInherited = isCodeOnlyValue(value) && segment in Object(value);
       throw isInherited
         ? createUsageError(
             `has no own property or getter \`${segment}\`. To read an inherited property, use a key function.`,
           )
-        : new LockKeyError(`Key part ${text} has no value, because the property \`${segment}\` is missing.`);
+        : new LockKeyError(describeMissingProperty(placeholder, segment));
     }
 
     value = (value as Record<string, unknown>)[segment];
   }
 
   return value;
+}
+
+function describeMissingProperty(placeholder: ResolvedPlaceholder, property: string): string {
+  const problem = `Key part ${placeholder.text} has no value, because the property \`${property}\` is missing.`;
+  const rewritten = rewriteExpression(placeholder);
+  if (!rewritten) return problem;
+  return `${problem} A placeholder separates properties only with dots. Did you mean \`${rewritten.text}\`?`;
 }
 
 function hasClassGetter(value: unknown, name: string): boolean {

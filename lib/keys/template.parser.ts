@@ -16,6 +16,10 @@ interface Template {
 
 const SEGMENT = /^[^\s.]+$/;
 const FORBIDDEN_PROPERTIES = new Set(['__proto__', 'constructor', 'prototype']);
+/** The `?` or `!` of `user?.id`, `items?.[0]` or `user!.id`. */
+const OPERATOR = /[?!](?=[.[]|$)/g;
+/** `[0]` or `['id']`, with the dot that remains of a `?.` before it. */
+const BRACKETS = /\.?\[(?:(\d+)|(['"])([^.'"]+)\2)\]/g;
 
 /**
  * Parses a key template. If it is malformed, throws the error that `createError` builds from the problem description.
@@ -69,4 +73,18 @@ function parsePlaceholder(content: string, createError: (problem: string) => Loc
 
 export function formatPlaceholder(name: string, path: readonly string[]): string {
   return `<${[name, ...path].join('.')}>`;
+}
+
+/**
+ * Rewrites a placeholder that looks like a JavaScript expression, such as `<body.items[0]?.id>`, as `<body.items.0.id>`.
+ * This is only for error messages, because a query string or a form can really have a property named `items[0]`.
+ *
+ * @returns `undefined` if it is no such expression, or if dots cannot express it
+ */
+export function rewriteExpression({ text }: Placeholder): Placeholder | undefined {
+  const content = text.slice(1, -1).replace(OPERATOR, '').replace(BRACKETS, '.$1$3');
+  if (`<${content}>` === text || content.includes('[')) return undefined;
+
+  const [name = '', ...path] = content.split('.');
+  return { text: `<${content}>`, name, path };
 }

@@ -1,7 +1,7 @@
 import { getEditDistance } from '../core/util/edit-distance.js';
 import type { Parameter } from './parameter.reader.js';
 import { findRenamedParameters, removeSuffix } from './renamed-parameter.js';
-import { formatPlaceholder, type Placeholder } from './template.parser.js';
+import { formatPlaceholder, type Placeholder, rewriteExpression } from './template.parser.js';
 
 const TARGET_HINT =
   'A compiler `target` below ES2018 can hide the parameters of an async method. If yours is lower, raise it, also for tests.';
@@ -39,7 +39,11 @@ export function describeUnknownPlaceholder(placeholder: Placeholder, signature: 
   const hints: string[] = [];
   const isMinified = name.length > 1 && looksMinified(parameters);
   // A minified name can change with every build, so never suggest one.
-  const suggestion = suggestPlaceholder(placeholder, isMinified ? [] : parameters, lockKeyNames);
+  const suggestion = suggestPlaceholder(
+    rewriteExpression(placeholder) ?? placeholder,
+    isMinified ? [] : parameters,
+    lockKeyNames,
+  );
   if (suggestion !== undefined) hints.push(`Did you mean \`${suggestion}\`?`);
 
   const destructured = parameters.findIndex((parameter) => parameter.name === undefined && !parameter.rest);

@@ -88,6 +88,29 @@ describe('readPart', () => {
     expect(() => read([value], path)).toThrow(new RegExp(`the property \`${path.at(-1) ?? ''}\` is missing\\.$`));
   });
 
+  it.each([
+    ['user?.id', 'user.id'],
+    ['user!.id', 'user.id'],
+    ['user.id!', 'user.id'],
+    ["user['id']", 'user.id'],
+    ['user?.["id"]', 'user.id'],
+    ['items[0].id', 'items.0.id'],
+    ['items?.[0]?.id', 'items.0.id'],
+    ['rows[0][1]', 'rows.0.1'],
+  ])('suggests dots for the expression %s', (expression, path) => {
+    const dto = { user: { id: 7 }, items: [{ id: 7 }], rows: [[6, 7]] };
+    expect(() => read([dto], expression.split('.'))).toThrow(`only with dots. Did you mean \`<dto.${path}>\`?`);
+    expect(read([dto], path.split('.'))).toBe('7');
+  });
+
+  it.each(['items[index].id', 'user?.items[index]', "user['first.name']"])('suggests nothing for %s', (expression) => {
+    expect(() => read([{}], expression.split('.'))).toThrow(/is missing\.$/);
+  });
+
+  it('reads a property with brackets in its name, as a query string can have', () => {
+    expect(read([{ 'items[0]': 7 }], ['items[0]'])).toBe('7');
+  });
+
   it('reads a getter of a class or of its base class', () => {
     expect(read([new Entity()], ['computed'])).toBe('computed');
     expect(read([new (class extends Entity {})()], ['computed'])).toBe('computed');

@@ -34,6 +34,9 @@ describe('the error for a placeholder that matches no parameter', () => {
     ['<seat.1>', 'user, ...seats', '<seats.1>'],
     ['<ticket>', 'seat', '<seat>'],
     ['<ticket>', 'id', '<id>'],
+    ['<seat?.row?.id>', 'user, seat', '<seat.row.id>'],
+    ['<seats[0].row>', 'user, seats', '<seats.0.row>'],
+    ['<seats[1]>', 'user, ...seats', '<seats.1>'],
   ])('for %s and (%s) suggests %s', (template, parameters, suggestion) => {
     expect(getMessage(template, parameters)).toContain(`(${parameters}). Did you mean \`${suggestion}\`?`);
   });
