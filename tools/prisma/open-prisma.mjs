@@ -10,9 +10,14 @@ export async function openPrisma(url, poolSize, extend = (PrismaClient) => Prism
   const provider = protocol === 'postgres:' ? 'postgresql' : 'mysql';
   const { default: generated } = await import(`./node_modules/.generated/${provider}/index.js`);
   const account = { host, port: Number(port), user, password, database: pathname.slice(1) };
+  // A prepared statement cannot have several statements.
+  const multipleStatements = searchParams.has('multipleStatements');
   const adapter =
     provider === 'postgresql'
       ? new PrismaPg({ ...account, ...Object.fromEntries(searchParams), max: poolSize })
-      : new PrismaMariaDb({ ...account, connectionLimit: poolSize, allowPublicKeyRetrieval: true });
+      : new PrismaMariaDb(
+          { ...account, connectionLimit: poolSize, allowPublicKeyRetrieval: true, multipleStatements },
+          { useTextProtocol: multipleStatements },
+        );
   return new (extend(generated.PrismaClient))({ adapter });
 }

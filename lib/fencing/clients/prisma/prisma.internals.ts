@@ -2,6 +2,7 @@
 
 import type { Method } from '../../../core/util/intercept.js';
 import { isObject } from '../../../core/util/is-object.js';
+import type { SqlEngine } from '../../../sql-common/engine.js';
 import type { FencedScope } from '../joined.client.js';
 
 /** The transaction of a query. Prisma passes this object from the place that builds the query to `_request()`. */
@@ -35,6 +36,8 @@ export type StartQuery = (transaction?: PrismaTransaction) => unknown;
 export interface PrismaInternals {
   /** The root: the object from which all extended clients and their transactions inherit. */
   readonly _originalClient: PrismaInternals;
+  /** The `provider` of the schema, such as `postgresql`. */
+  readonly _activeProvider?: string;
   readonly _extensions?: { isEmpty?(): boolean };
   readonly _engine?: Record<'transaction', Method>;
   readonly _requestHandler?: { readonly dataloader?: object };
@@ -47,6 +50,12 @@ export interface PrismaInternals {
 
 export function getRoot(client: unknown): PrismaInternals {
   return (client as PrismaInternals)._originalClient;
+}
+
+/** Returns the engine by whose rules the client's SQL is read. Prisma's `mysql` includes MariaDB. */
+export function getEngine(client: unknown): SqlEngine {
+  const provider = (client as PrismaInternals)._activeProvider;
+  return provider === 'mysql' || provider === 'sqlite' ? provider : 'postgres';
 }
 
 /** Returns the last object in the prototype chain of the client's root that defines this method. A mock may have none. */

@@ -5,7 +5,6 @@ import type { SqlEngine } from '../../../sql-common/engine.js';
 
 export const HEAD_LENGTH = 1_000;
 
-const DIALECTS = ['postgres', 'mysql', 'sqlite'] as const;
 const COMMENT_DELIMITER = /\/\*|\*\/|--|#/;
 const LEADING_DELIMITER = /^(?:\/\*|\*\/|--|#)/;
 /** Quoted text that matters to the search for an implicit commit. */
@@ -20,11 +19,6 @@ interface Span {
 
 export function isMysql(engine: SqlEngine): boolean {
   return engine === 'mysql' || engine === 'mariadb';
-}
-
-/** For a caller that does not know the engine. The dialects differ in nested comments, in `#`, and in backslashes. */
-export function isTrueInAnyDialect(test: (engine: SqlEngine) => boolean): boolean {
-  return DIALECTS.some(test);
 }
 
 /** Returns the SQL from its first word on. */
@@ -64,6 +58,35 @@ export function removeQuotedText(sql: string, engine: SqlEngine): string {
   return replaceSpans(sql, engine, (quoted) => `${QUOTED_KEYWORD.exec(quoted)?.[1] ?? ''} `);
 }
 
+/** Splits the SQL at each semicolon that is in neither a comment nor quoted text. */
+export function splitAtSemicolons(sql: string, engine: SqlEngine): string[] {
+  let semicolon = sql.indexOf(';');
+  if (semicolon === -1) return [sql];
+  // A final semicolon, as after a bulk insert, needs no scan.
+  if (semicolon === sql.trimEnd().length - 1) return [sql];
+
+  const pieces: string[] = [];
+  let position = 0;
+
+  const splitBefore = (limit: number): void => {
+    while (semicolon !== -1 && semicolon < limit) {
+      pieces.push(sql.slice(position, semicolon));
+      position = semicolon + 1;
+      semicolon = sql.indexOf(';', position);
+    }
+  };
+
+  for (const { start, end } of findSpans(sql, engine)) {
+    splitBefore(start);
+    if (semicolon === -1) break;
+    if (semicolon < end) semicolon = sql.indexOf(';', end);
+  }
+
+  splitBefore(sql.length);
+  pieces.push(sql.slice(position));
+  return pieces;
+}
+
 function replaceSpans(sql: string, engine: SqlEngine, replaceQuoted: (quoted: string) => string): string {
   const code: string[] = [];
   let position = 0;
@@ -91,6 +114,10 @@ function* findSpans(sql: string, engine: SqlEngine): Generator<Span> {
 
 /** Returns the position after the end of a comment or of quoted text. A doubled quote reads as two adjacent texts. */
 function findClosing(sql: string, start: number, opening: string, engine: SqlEngine): number {
+  // A text can have a million strings, and few of them have a backslash before their next quote.
+  const quote = opening === "'" ? sql.indexOf("'", start) : -1;
+  if (quote !== -1 && sql[quote - 1] !== '\\') return quote + 1;
+
   const isEscapeString = /^e'$/i.test(opening);
   const closing = isEscapeString ? "'" : ({ '--': '\n', '#': '\n', '/*': '*/' }[opening] ?? opening);
   const hasEscapes = isEscapeString || (isMysql(engine) && (opening === "'" || opening === '"'));

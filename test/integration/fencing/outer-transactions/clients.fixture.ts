@@ -14,6 +14,8 @@ export interface Queries {
   /** Inserts a row with the given ID, as into an outbox or a log. */
   append(id: number): Promise<unknown>;
   query(sql: string): Promise<unknown>;
+  /** Sends a text that may have several statements, and so several results. */
+  script(sql: string): Promise<unknown>;
 }
 
 export interface Transaction extends Queries {
@@ -55,6 +57,7 @@ export function toQueries(manager: TypeOrm.EntityManager): Transaction {
     increment: (id) => manager.increment('accounts', { id }, 'balance', 1),
     append: (id) => manager.getRepository('orders').save({ id }),
     query: (sql) => manager.query(sql),
+    script: (sql) => manager.query(sql),
     execute: async (sql, values) => (await manager.queryRunner!.query(sql, [...values], true)).affected ?? 0,
     savepoint: (work) => manager.transaction((inner) => work(toQueries(inner))),
   };
@@ -67,7 +70,7 @@ export async function openTypeOrm(typeorm: typeof TypeOrm, type: Engine, url: st
     // On MySQL, TypeORM reads a default back after each INSERT.
     new typeorm.EntitySchema({ name: 'orders', columns: { id, owner: { type: 'int', default: 1 } } }),
   ];
-  const driver = type === 'postgres' ? {} : { connectorPackage: 'mysql2' };
+  const driver = type === 'postgres' ? {} : { connectorPackage: 'mysql2', multipleStatements: true };
   const cache = { tableName: 'query_cache' };
   const options = { type, url, entities, cache, poolSize: POOL_SIZE, ...driver } as TypeOrm.DataSourceOptions;
   const source = await new typeorm.DataSource(options).initialize();
@@ -105,6 +108,7 @@ function toPrismaQueries(prisma: Prisma): Transaction {
     increment: (id) => prisma.account.update({ where: { id }, data: { balance: { increment: 1 } } }),
     append: (id) => prisma.order.create({ data: { id, owner: 1 } }),
     query: (sql) => prisma.$queryRawUnsafe(sql),
+    script: (sql) => prisma.$executeRawUnsafe(sql),
     execute: (sql, values) => prisma.$executeRawUnsafe(sql, ...values),
     savepoint: (work) => prisma.$transaction((tx) => work(toPrismaQueries(tx))),
   };

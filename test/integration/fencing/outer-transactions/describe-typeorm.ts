@@ -10,9 +10,10 @@ import { describeAdvice } from './describe-advice.js';
 import { describeOuterTransactions, EARLY_RELEASE, LOST_TASK, UNCHANGED } from './describe-outer-transactions.js';
 import { describeRefusedCalls } from './describe-refused-calls.js';
 import { describeRowLocks } from './describe-row-locks.js';
+import { describeSqlText } from './describe-sql-text.js';
 
 export function describeTypeOrm(engine: Engine, bank: ReturnType<typeof useBank>, load: () => typeof TypeOrm): void {
-  const open = () => openTypeOrm(load(), engine, bank.url);
+  const open = (url = bank.url) => openTypeOrm(load(), engine, url);
 
   describe('dataSource.transaction()', () => {
     describeOuterTransactions(engine, bank, open);
@@ -21,6 +22,7 @@ export function describeTypeOrm(engine: Engine, bank: ReturnType<typeof useBank>
     describeRunners(engine, bank, open);
   });
   describeRowLocks(engine, bank, open);
+  describeSqlText(engine, bank, open);
   describeRefusedCalls(bank, open);
   describeAdvice(bank, open);
 }

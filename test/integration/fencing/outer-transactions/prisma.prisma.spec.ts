@@ -7,6 +7,7 @@ import { describeMemory } from './describe-memory.js';
 import { describeOuterTransactions, LOST_TASK } from './describe-outer-transactions.js';
 import { describeRefusedCalls } from './describe-refused-calls.js';
 import { describeRowLocks } from './describe-row-locks.js';
+import { describeSqlText } from './describe-sql-text.js';
 
 function extendAndRegister(prisma: Prisma): Prisma {
   const $allOperations = ({ args, query }: { args: object; query: (args: object) => unknown }) => query(args);
@@ -25,6 +26,9 @@ describe.each(['postgres', 'mariadb'] as const)('on %s', (engine) => {
     const open = () => openPrisma('prisma', bank.url);
 
     describeRowLocks(engine, bank, open);
+    describeSqlText(engine, bank, (url) =>
+      openPrisma('prisma', engine === 'postgres' ? url : `${url}?multipleStatements`),
+    );
     describeRefusedCalls(bank, open);
     describeAdvice(bank, open);
     if (engine === 'postgres') describeMemory(open, true);
@@ -34,6 +38,7 @@ describe.each(['postgres', 'mariadb'] as const)('on %s', (engine) => {
     describe('Prisma 6', () => {
       describeOuterTransactions(engine, bank, () => openPrisma('prisma-6', bank.url), { hasSavepoints: false });
       describeRowLocks(engine, bank, () => openPrisma('prisma-6', bank.url), { hasSavepoints: false });
+      describeSqlText(engine, bank, (url) => openPrisma('prisma-6', url));
     });
 
     // This imitates SQLite: only the name of the provider differs, and the database is PostgreSQL.

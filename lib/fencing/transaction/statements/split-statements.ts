@@ -1,0 +1,35 @@
+// A driver can send several statements in one text, as in `SET LOCAL …; INSERT …`. Each counts as if it were sent alone.
+// The body of a function or a trigger may have semicolons too, but its statements do not run now.
+
+import type { SqlEngine } from '../../../sql-common/engine.js';
+import { isMysql, removeLeadingComments, removeQuotedText, splitAtSemicolons } from './sql-text.js';
+
+/** On MySQL and MariaDB, the body of a trigger may be an IF without BEGIN. */
+const OPENS_BODY = /\b(?:BEGIN|ROW\s+IF)\b/i;
+
+/** Returns the statements that run now, with their comments and quoted text. Omits definitions that have an unquoted body. */
+export function splitStatements(sql: string, engine: SqlEngine): string[] {
+  const pieces = splitAtSemicolons(sql, engine);
+  if (pieces.length === 1) return pieces;
+
+  const statements: string[] = [];
+  let definitionIndex: number | undefined;
+
+  for (const piece of pieces) {
+    const code = removeLeadingComments(piece, engine);
+    if (code === '') continue;
+
+    if (/^CREATE\b/i.test(code) && OPENS_BODY.test(removeQuotedText(code, engine))) {
+      definitionIndex = statements.length;
+    }
+
+    statements.push(piece);
+    if (definitionIndex === undefined || !/^END\b/i.test(code)) continue;
+
+    statements.length = definitionIndex;
+    // Blocks nest only on MySQL and MariaDB, where the last END counts. Elsewhere, a further END is a COMMIT.
+    if (!isMysql(engine)) definitionIndex = undefined;
+  }
+
+  return statements;
+}
