@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import type { Server } from 'node:http';
-import { ConflictException, Injectable, type INestApplication, Scope } from '@nestjs/common';
+import { ConflictException, Injectable, type INestApplication, Scope, UseInterceptors } from '@nestjs/common';
 import { ApolloDriver, type ApolloDriverConfig } from '@nestjs/apollo';
 import {
   Args,
@@ -15,8 +15,10 @@ import {
   ResolveField,
   Resolver,
 } from '@nestjs/graphql';
+import { of, timeout } from 'rxjs';
 import request from 'supertest';
 import { currentLease, Locked, LockService, UseLock } from 'nestjs-locked';
+import { Gate } from '../../support/gate.js';
 import { boot, serve } from '../../support/nest/application.js';
 
 @ObjectType()
@@ -70,6 +72,19 @@ class PerRequest {
   }
 }
 
+@Resolver()
+class FromFactory {
+  readonly gate = new Gate();
+
+  @Mutation(() => String)
+  @UseLock(() => 'report')
+  @UseInterceptors({ intercept: (_context, next) => next.handle().pipe(timeout({ first: 1, with: () => of('late') })) })
+  async buildReport(): Promise<string> {
+    await this.gate.pass();
+    return 'built';
+  }
+}
+
 describe('GraphQL', () => {
   let app: INestApplication<Server>;
   const start = (config: Partial<ApolloDriverConfig> = {}) => {
@@ -78,7 +93,8 @@ describe('GraphQL', () => {
       autoSchemaFile: true,
       ...config,
     });
-    return serve({ imports: [graphql], providers: [Orders, PerRequest] });
+    const fromFactory = { provide: FromFactory, useFactory: () => new FromFactory() };
+    return serve({ imports: [graphql], providers: [Orders, PerRequest, fromFactory] });
   };
   const execute = async (query: string, server = app.getHttpServer()): Promise<unknown> => {
     const { body } = await request(server).post('/graphql').send({ query });
@@ -103,6 +119,16 @@ describe('GraphQL', () => {
     expect(await execute('mutation { pay(id: "7") payWithUseLock(id: "7") }')).toEqual({
       data: { pay: 'order:7', payWithUseLock: 'order:7' },
     });
+  });
+
+  it('holds the lock of @UseLock after a timeout, also for a resolver from a factory', async () => {
+    const [locks, { gate }] = [app.get(LockService), app.get(FromFactory)];
+    expect(await execute('mutation { buildReport }')).toEqual({ data: { buildReport: 'late' } });
+
+    await using lease = await locks.tryAcquire('report');
+    gate.open();
+    expect(lease?.key).toBeUndefined();
+    await locks.using('report', () => undefined);
   });
 
   it.each([

@@ -1,0 +1,407 @@
+// An interceptor inside `@UseLock` can answer a request before its handler has ended, or even started.
+import { AsyncLocalStorage } from 'node:async_hooks';
+import type { Server } from 'node:http';
+import { setImmediate } from 'node:timers/promises';
+import { jest } from '@jest/globals';
+import {
+  type CallHandler,
+  Controller,
+  HttpCode,
+  type INestApplication,
+  Logger,
+  Module,
+  type NestInterceptor,
+  Post,
+  Query,
+  Req,
+  RequestTimeoutException,
+  type Type,
+  UseInterceptors,
+} from '@nestjs/common';
+import { NestFactory } from '@nestjs/core';
+import { ExpressAdapter } from '@nestjs/platform-express';
+import { FastifyAdapter } from '@nestjs/platform-fastify';
+import {
+  catchError,
+  defer,
+  from,
+  lastValueFrom,
+  Observable,
+  of,
+  retry,
+  Subject,
+  throwError,
+  timeout,
+  toArray,
+} from 'rxjs';
+import request from 'supertest';
+import { currentLease, LockModule, LockService, memory, UseLock, type UseLockOptions } from 'nestjs-locked';
+import { listInterceptors } from '../../../lib/nest/metadata/contract-handler.js';
+import { findSurvivors } from '../../support/collect-garbage.js';
+import { Gate } from '../../support/gate.js';
+import { boot, until } from '../../support/nest/application.js';
+import { untilLost } from '../../support/until-lost.js';
+
+jest.setTimeout(20_000);
+
+const tenants = new AsyncLocalStorage<string>();
+let gate: Gate;
+
+const around = (handle: (next: CallHandler) => Observable<unknown>): NestInterceptor => ({
+  intercept: (_context, next) => handle(next),
+});
+
+/** The timeout interceptor of the NestJS documentation. */
+const timeOut = around((next) =>
+  next.handle().pipe(
+    timeout(1),
+    catchError(() => throwError(() => new RequestTimeoutException())),
+  ),
+);
+const answerEarly = around((next) => {
+  next.handle().subscribe({ error: () => undefined });
+  return of('accepted');
+});
+const passOn = around((next) => next.handle());
+const withTenant = (tenant: string) => around((next) => tenants.run(tenant, () => next.handle()));
+
+/** Answers at once, and starts the handler when the test opens `start`. */
+function startLater(start: Gate): NestInterceptor {
+  return around((next) => {
+    void start.pass().then(() => next.handle().subscribe({ error: () => undefined }));
+    return of('accepted');
+  });
+}
+
+interface Route {
+  /** The interceptors of the method, from the outermost to the innermost. */
+  readonly inner: NestInterceptor[];
+  readonly handle: (request: object) => unknown;
+  readonly pipe?: () => unknown;
+  readonly keys?: string[];
+  readonly options?: UseLockOptions;
+}
+
+function defineController({ inner, handle, pipe = () => undefined, keys, options }: Route): Type {
+  @Controller()
+  class Orders {
+    @Post()
+    @HttpCode(202)
+    @UseInterceptors(...inner)
+    @UseLock(() => keys ?? 'order', options)
+    update(@Req() incoming: object, @Query({ transform: pipe }) _query: unknown) {
+      return handle(incoming);
+    }
+  }
+  return Orders;
+}
+
+describe.each([
+  ['Express', () => new ExpressAdapter()],
+  ['Fastify', () => new FastifyAdapter()],
+])('@UseLock on %s', (_name, createAdapter) => {
+  let app: INestApplication<Server>;
+  let locks: LockService;
+
+  async function serveControllers(controllers: Type[], outer: NestInterceptor[] = []): Promise<void> {
+    @Module({ imports: [LockModule.forRoot({ backend: memory() })], controllers })
+    class AppModule {}
+
+    app = await NestFactory.create(AppModule, createAdapter(), { logger: false });
+    await app.useGlobalInterceptors(...outer).listen(0, '127.0.0.1');
+    locks = app.get(LockService);
+  }
+
+  const serveRoute = (route: Route, outer?: NestInterceptor[]) => serveControllers([defineController(route)], outer);
+  const post = (path = '/') => request(app.getHttpServer()).post(path);
+  const waitUntilFree = (key = 'order') => locks.using(key, { wait: '4s' }, () => undefined);
+
+  async function isHeld(key = 'order'): Promise<boolean> {
+    const lease = await locks.tryAcquire(key);
+    await lease?.release();
+    return lease === undefined;
+  }
+
+  async function expectHeldUntilGateOpens(key = 'order'): Promise<void> {
+    await gate.entered;
+    expect(await isHeld(key)).toBe(true);
+    gate.open();
+    await waitUntilFree(key);
+  }
+
+  beforeEach(() => {
+    gate = new Gate();
+  });
+  afterEach(async () => {
+    gate.open();
+    await app.close();
+    jest.restoreAllMocks();
+  });
+
+  describe.each([
+    ['a timeout', timeOut, 408],
+    ['an early answer', answerEarly, 202],
+  ])('after %s', (_ending, interceptor, status) => {
+    it('loses none of ten concurrent increments', async () => {
+      let [count, endedCount] = [0, 0];
+      const handle = async (): Promise<void> => {
+        const read = count;
+        // It outlasts the timeout, and lets the next handler start if the lock allows that.
+        await new Promise((resolve) => setTimeout(resolve, 20));
+        count = read + 1;
+        endedCount++;
+      };
+      await serveRoute({ inner: [interceptor], handle });
+
+      await Promise.all(Array.from({ length: 10 }, () => post().expect(status)));
+      await until(() => endedCount === 10);
+      expect(count).toBe(10);
+    });
+
+    it.each([
+      ['resolves', () => gate.pass()],
+      ['rejects', () => gate.pass().then(() => Promise.reject(new Error('The handler has failed.')))],
+    ])('answers at once, and holds the lock until the handler %s', async (_outcome, handle) => {
+      await serveRoute({ inner: [interceptor], handle });
+      await post().expect(status);
+      await expectHeldUntilGateOpens();
+    });
+
+    it('holds the lock for a handler whose pipe is still running', async () => {
+      const pipeGate = new Gate();
+      await serveRoute({ inner: [interceptor], pipe: () => pipeGate.pass(), handle: () => gate.pass() });
+      await post().expect(status);
+      pipeGate.open();
+      await expectHeldUntilGateOpens();
+    });
+
+    it('releases the lock if that pipe fails', async () => {
+      const pipe = () => gate.pass().then(() => Promise.reject(new Error('The query is invalid.')));
+      await serveRoute({ inner: [interceptor], pipe, handle: () => undefined });
+      await post().expect(status);
+      await expectHeldUntilGateOpens();
+    });
+
+    it('holds the lock until the transaction of an earlier interceptor has ended, and the handler too', async () => {
+      const endOfTransaction = new Gate();
+      const transaction = around((next) => from(lastValueFrom(next.handle()).finally(() => endOfTransaction.pass())));
+      await serveRoute({ inner: [transaction, interceptor], handle: () => gate.pass() });
+
+      const whileEnding = endOfTransaction.entered.then(() => isHeld()).finally(() => endOfTransaction.open());
+      await post().expect(status);
+      expect(await whileEnding).toBe(true);
+      await expectHeldUntilGateOpens();
+    });
+
+    it('holds the lock of a class, and lets a class without a lock inherit the same method', async () => {
+      class Base {
+        @Post()
+        @HttpCode(202)
+        update(): Promise<void> {
+          return gate.pass();
+        }
+      }
+
+      @Controller('locked')
+      @UseLock(() => 'order')
+      @UseInterceptors(interceptor)
+      class WithLock extends Base {}
+
+      @Controller('unlocked')
+      class WithoutLock extends Base {}
+
+      await serveControllers([WithLock, WithoutLock]);
+      await post('/locked').expect(status);
+      await expectHeldUntilGateOpens();
+      await locks.using('order', () => post('/unlocked').expect(202));
+    });
+  });
+
+  describe('a handler that returns an Observable', () => {
+    it.each([
+      ['at once', (silent: Observable<never>) => silent],
+      ['from a Promise', (silent: Observable<never>) => Promise.resolve(silent)],
+      ['after the timeout', (silent: Observable<never>) => gate.pass().then(() => silent)],
+    ])('frees its key after a timeout, if it returns a silent one %s', async (_when, toResult) => {
+      const silent = new Subject<never>();
+      await serveRoute({ inner: [timeOut], handle: () => toResult(silent) });
+      await post().expect(408);
+      gate.open();
+      await waitUntilFree();
+      expect(silent.observed).toBe(false);
+    });
+
+    it('holds the lock after an early answer, until the Observable ends', async () => {
+      await serveRoute({ inner: [answerEarly], handle: () => defer(() => gate.pass()) });
+      await post().expect(202);
+      await expectHeldUntilGateOpens();
+    });
+
+    it('loses no more of the first values of a Subject than without a lock', async () => {
+      const collect = around((next) => next.handle().pipe(toArray()));
+
+      async function emitInEachMicrotask(subject: Subject<number>): Promise<void> {
+        for (let value = 0; value < 30; value++) subject.next(await Promise.resolve(value));
+        subject.complete();
+      }
+
+      function handle(): Promise<Subject<number>> {
+        const subject = new Subject<number>();
+        void emitInEachMicrotask(subject);
+        return Promise.resolve(subject);
+      }
+
+      @Controller('unlocked')
+      class WithoutLock {
+        @Post()
+        @UseInterceptors(collect)
+        update(@Query({ transform: () => undefined }) _query: unknown): Promise<Subject<number>> {
+          return handle();
+        }
+      }
+
+      await serveControllers([defineController({ inner: [collect], handle }), WithoutLock]);
+      const expected = (await post('/unlocked')).body as number[];
+      expect(expected).toContain(29);
+      await post().expect(202, expected);
+    });
+  });
+
+  describe('a handler that starts after the release', () => {
+    it('takes the lock again, in the context that its interceptor has chosen', async () => {
+      const start = new Gate();
+      const seen: unknown[] = [];
+      const handle = (): Promise<void> => {
+        seen.push(tenants.getStore());
+        return gate.pass();
+      };
+      await serveRoute({ inner: [startLater(start), withTenant('acme')], handle });
+      await post().expect(202);
+
+      const lease = await locks.acquire('order');
+      start.open();
+      await setImmediate();
+      expect(seen).toEqual([]);
+
+      await lease.release();
+      await expectHeldUntilGateOpens();
+      expect(seen).toEqual(['acme']);
+    });
+
+    it('does not run if its key stays busy, and logs that', async () => {
+      const start = new Gate();
+      const handle = jest.fn();
+      await serveRoute({ inner: [startLater(start)], handle, options: { wait: 0 } });
+      await post().expect(202);
+
+      const warn = jest.spyOn(Logger.prototype, 'warn').mockReturnValue(undefined);
+      const lease = await locks.acquire('order');
+      start.open();
+      await until(() => warn.mock.calls.length + handle.mock.calls.length > 0);
+      await lease.release();
+      expect(handle).not.toHaveBeenCalled();
+      expect(warn.mock.calls).toEqual([[expect.stringContaining('A request failed with LOCK_BUSY')]]);
+    });
+  });
+
+  describe('a lease that is lost while a handler outlives its timeout', () => {
+    const retryOnce = around((next) => next.handle().pipe(retry(1)));
+
+    /** The first attempt waits at the gate. The second one starts when the lease of `order` is lost, and succeeds. */
+    async function serveRetriedRoute(route: Pick<Route, 'keys' | 'options'>): Promise<void> {
+      const lost = new Subject<void>();
+      const timeOutAtLoss = around(
+        (next) =>
+          new Observable((subscriber) => {
+            subscriber.add(lost.subscribe(() => subscriber.error(new RequestTimeoutException())));
+            next.handle().subscribe(subscriber);
+          }),
+      );
+      const handle = jest.fn<() => unknown>(() => 'done');
+      handle.mockImplementationOnce(() => {
+        const lease = currentLease('order');
+        void untilLost(lease).then(() => lost.next());
+        void locks.revoke('order', { token: lease.token, reason: 'A test' });
+        return gate.pass();
+      });
+      await serveRoute({ inner: [retryOnce, timeOutAtLoss], handle, ...route });
+    }
+
+    it('is reported although a retry has succeeded, and the other keys stay held', async () => {
+      await serveRetriedRoute({ keys: ['cart', 'order'] });
+      expect((await post()).body).toMatchObject({ code: 'LOCK_LOST' });
+      await expectHeldUntilGateOpens('cart');
+    });
+
+    it("is not reported with `onLost: 'return'`, and a revoked key passes on only after the handler", async () => {
+      await serveRetriedRoute({ options: { onLost: 'return' } });
+      await post().expect(202, 'done');
+      await expectHeldUntilGateOpens();
+    });
+  });
+
+  it('frees the key of a handler that hangs after a timeout when its `maxHold` ends', async () => {
+    await serveRoute({ inner: [timeOut], handle: () => gate.pass(), options: { maxHold: 500 } });
+    await post().expect(408);
+    await waitUntilFree();
+  });
+
+  it('adds no interceptor to a handler that has none inside its lock', async () => {
+    const controller = defineController({ inner: [], handle: () => 'done' });
+    UseInterceptors(passOn)(controller);
+    const { update } = controller.prototype as { update: object };
+    const declared = [...listInterceptors(update)];
+
+    await serveControllers([controller]);
+    await post().expect(202, 'done');
+    expect(listInterceptors(update)).toEqual(declared);
+  });
+
+  it('runs a returned query builder once', async () => {
+    const then = jest.fn((resolve: (rows: string) => void) => resolve('rows'));
+    await serveRoute({ inner: [passOn], handle: () => ({ then }) });
+    await post().expect(202, 'rows');
+    expect(then).toHaveBeenCalledTimes(1);
+  });
+
+  it('does not keep a request in memory for a timer that its handler has started', async () => {
+    const requests: WeakRef<object>[] = [];
+    const timers: NodeJS.Timeout[] = [];
+    const doNothing = (): void => undefined;
+    const handle = (incoming: object): Promise<void> => {
+      requests.push(new WeakRef(incoming));
+      timers.push(setInterval(doNothing, 60_000));
+      return Promise.resolve();
+    };
+    await serveRoute({ inner: [passOn], handle });
+
+    try {
+      for (let i = 0; i < 5; i++) await post().expect(202);
+      // The server can keep its latest request.
+      expect(await findSurvivors(requests.slice(0, -1))).toEqual([]);
+    } finally {
+      for (const timer of timers) clearInterval(timer);
+    }
+  });
+
+  it.each([
+    ['an outer interceptor', [], 'outer'],
+    ['an outer interceptor, through an inner one', [passOn], 'outer'],
+    ['an inner interceptor', [withTenant('inner')], 'inner'],
+  ])('gives the handler the AsyncLocalStorage store of %s', async (_source, inner, tenant) => {
+    await serveRoute({ inner, handle: () => tenants.getStore() }, [withTenant('outer')]);
+    await post().expect(202, tenant);
+  });
+});
+
+it('still refuses @UseLock on a class without handlers if that class has an interceptor', async () => {
+  @UseLock(() => 'order')
+  @UseInterceptors(passOn)
+  class Orders {
+    update(): void {
+      throw new Error('It ran unlocked.');
+    }
+  }
+
+  await expect(boot({ providers: [Orders] })).rejects.toThrow('These methods run without the lock of their @UseLock');
+});
