@@ -18,7 +18,7 @@ const NESTJS_SPECS = [
   'test/(unit|integration)/nest/',
   'test/unit/monitoring/',
   'test/integration/monitoring/(application|lifecycle|read-only|sentry)',
-  'test/faults/messages/rabbitmq-observables',
+  'test/faults/messages/rabbitmq-(observables|interceptors)',
 ];
 
 /** The specs that run for each result of `listClients()`. */
