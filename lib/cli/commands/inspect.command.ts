@@ -20,7 +20,7 @@ export const inspect: Command = {
   ],
   flags: JSON_FLAG,
   examples: ['account:a --namespace shop', 'shop:account:a --json'],
-  exitCodes: { [EXIT.ok]: 'The key is held or free', [EXIT.problem]: 'The key is blocked by a deadlock' },
+  exitCodes: { [EXIT.ok]: 'The key is held or free', [EXIT.problem]: 'The key is blocked by a probable deadlock' },
 
   execute(args, { stdout, stderr }) {
     const key = args.getKey();

@@ -3,7 +3,8 @@
  * points to its holders.
  *
  * A cycle alone does not prove a deadlock: a permit becomes free as soon as any one of its holders finishes. So this
- * module first finds the keys that can never become free, and names only cycles among those keys.
+ * module first finds the keys that can never become free, and names only cycles among those keys. Any other cycle
+ * has a way out through a semaphore, and the chain takes that way.
  */
 
 import type { BlockingChain, BlockingLink, HolderInfo, LockInfo } from './lock-info.js';
@@ -12,8 +13,7 @@ type Locks = ReadonlyMap<string, LockInfo>;
 
 /** Returns the chains that include one of `keys`, and the cycles that those chains run into. Cycles come first. */
 export function findBlockingChains(locks: Locks, keys: ReadonlySet<string>): BlockingChain[] {
-  const stuck = findStuckKeys(locks);
-  const steps = new Map([...locks.values()].map((lock) => [lock.key, chooseStep(lock, stuck)]));
+  const steps = chooseSteps(locks);
   const awaited = new Set([...steps.values()].map(({ nextKey }) => nextKey));
   const blocked = [...steps].filter(([, { nextKey }]) => nextKey !== undefined).map(([key]) => key);
   // Chains start at keys that no holder waits for. The keys that remain unvisited are on cycles.
@@ -27,13 +27,13 @@ export function findBlockingChains(locks: Locks, keys: ReadonlySet<string>): Blo
     const { links, cycleStart } = follow(start, steps);
     for (const { key } of links) visited.add(key);
     if (!links.some(({ key }) => keys.has(key))) continue;
-    const cycle = links.slice(cycleStart ?? links.length);
 
-    if (cycleStart === undefined || !cycle.every(({ key }) => stuck.has(key))) {
-      if (links.length > 1) chains.push({ links, isCycle: false });
+    if (cycleStart === undefined) {
+      chains.push({ links, isCycle: false });
       continue;
     }
 
+    const cycle = links.slice(cycleStart);
     const cycleName = cycle
       .map(({ key }) => key)
       .sort()
@@ -86,26 +86,63 @@ function follow(start: string, steps: ReadonlyMap<string, Step>): { links: Block
   return { links };
 }
 
+/** Returns the step of each key. The steps form cycles only among the keys that can never become free. */
+function chooseSteps(locks: Locks): Map<string, Step> {
+  const { stuck, exits } = findStuckKeys(locks);
+  const preferred = new Map([...locks.values()].map((lock) => [lock.key, chooseStep(lock, stuck)]));
+  const steps = new Map(preferred);
+
+  for (const [key, exit] of exits) {
+    const { links, cycleStart } = follow(key, preferred);
+    const runsInCircle = cycleStart !== undefined && !links.some((link) => stuck.has(link.key));
+    if (runsInCircle) steps.set(key, exit);
+  }
+
+  return steps;
+}
+
 /** Picks the holder that best explains why the key is not free: a deadlocked one, else a waiting one, else the oldest. */
-function chooseStep({ holders }: LockInfo, stuck: ReadonlySet<string>): Step {
-  for (const holder of holders) {
+function chooseStep(lock: LockInfo, stuck: ReadonlySet<string>): Step {
+  const { holders } = lock;
+  // One revoked permit ends the deadlock of a semaphore, so an operator must see it before revoking another grant.
+  const revoked = isSemaphore(lock) ? holders.filter(({ revocation }) => revocation) : [];
+
+  for (const holder of [...revoked, ...holders]) {
     const nextKey = holder.waitsFor.find((key) => stuck.has(key));
     if (nextKey !== undefined) return { holder, nextKey };
   }
 
-  const holder = holders.find(({ waitsFor }) => waitsFor.length > 0) ?? holders[0];
+  return toStep(holders.find(({ waitsFor }) => waitsFor.length > 0) ?? holders[0]);
+}
+
+/** Picks a holder that can free a permit: one that does not wait, else an unknown one, else one that is not stuck. */
+function chooseExit({ holders, unknownHolders }: LockInfo, isHolderStuck: (holder: HolderInfo) => boolean): Step {
+  const running = holders.find(({ waitsFor }) => waitsFor.length === 0);
+  if (running || unknownHolders > 0) return toStep(running);
+  return toStep(holders.find((holder) => !isHolderStuck(holder)));
+}
+
+function toStep(holder: HolderInfo | undefined): Step {
   return { holder, nextKey: holder?.waitsFor[0] };
 }
 
-/** Starts with all keys, and removes those that can become free until none is left to remove. */
-function findStuckKeys(locks: Locks): Set<string> {
+function isSemaphore({ holders }: LockInfo): boolean {
+  return holders.some(({ permits }) => permits !== undefined);
+}
+
+/**
+ * Starts with all keys, and removes those that can become free until none is left to remove. The exit of a removed
+ * semaphore leads only to keys that were removed before it, and therefore never back to the semaphore.
+ */
+function findStuckKeys(locks: Locks): { stuck: Set<string>; exits: Map<string, Step> } {
+  const exits = new Map<string, Step>();
   const stuck = new Set(locks.keys());
   const isHolderStuck = ({ waitsFor }: HolderInfo): boolean => waitsFor.some((key) => stuck.has(key));
   // A semaphore is stuck only if all of its holders are. For any other lock, one stuck holder is enough.
-  const isKeyStuck = ({ holders, unknownHolders }: LockInfo): boolean =>
-    holders.some(({ permits }) => permits !== undefined)
-      ? unknownHolders === 0 && holders.every(isHolderStuck)
-      : holders.some(isHolderStuck);
+  const isKeyStuck = (lock: LockInfo): boolean =>
+    isSemaphore(lock)
+      ? lock.unknownHolders === 0 && lock.holders.every(isHolderStuck)
+      : lock.holders.some(isHolderStuck);
 
   const blockedBy = new Map([...locks.keys()].map((key) => [key, [] as LockInfo[]]));
 
@@ -118,9 +155,10 @@ function findStuckKeys(locks: Locks): Set<string> {
   // The loop also visits the locks that it adds.
   for (const lock of pending) {
     if (!stuck.has(lock.key) || isKeyStuck(lock)) continue;
+    if (isSemaphore(lock)) exits.set(lock.key, chooseExit(lock, isHolderStuck));
     stuck.delete(lock.key);
     for (const blocked of blockedBy.get(lock.key) ?? []) pending.push(blocked);
   }
 
-  return stuck;
+  return { stuck, exits };
 }

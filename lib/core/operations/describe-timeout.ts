@@ -27,7 +27,7 @@ export function explainTimeout(lock: LockInspection, { byKey, now }: Snapshot, h
   if (!chain) return heldBy;
   const keys = chain.links.map(({ key }) => key);
   return chain.isCycle
-    ? `${heldBy} Deadlock: ${formatPath([...keys, ...keys.slice(0, 1)])}.`
+    ? `${heldBy} Probable deadlock: ${formatPath([...keys, ...keys.slice(0, 1)])}.`
     : `${heldBy} Blocking chain: ${formatPath(keys)}.`;
 }
 

@@ -75,7 +75,7 @@ export class LocalActivity {
       instance: this.instance,
       at,
       omitted: 0,
-      holders: grants.map((grant) => this.#describeGrant(grant, awaitedKeys, calls.get(grant[0]), toBackendTime)),
+      holders: grants.map((grant) => this.#describeGrant(grant, awaitedKeys, calls, toBackendTime)),
       waits: waits.flatMap((wait) => describeWait(wait, toBackendTime)).sort((a, b) => a.since - b.since),
       declined: this.grants.getDeclined(),
     };
@@ -109,11 +109,14 @@ export class LocalActivity {
   #describeGrant(
     grant: Grant,
     awaitedKeys: AwaitedKeys,
-    call: number | undefined,
+    calls: ReadonlyMap<HeldLease, number>,
     toBackendTime: (mono: number) => number,
   ): ReportedHolder {
     const [lease] = grant;
-    const { settings, hold, revocationReason } = lease;
+    const { hold, revocationReason } = lease;
+    // An entry has one name for all of its readers, and a blocking chain needs that of a reader that waits.
+    const named = grant.find(({ call }) => awaitedKeys.has(call)) ?? lease;
+    const { settings } = named;
     // This runs for every lock at every heartbeat, and a spread would be much slower.
     const { mode, method, label, permits } = describeCall(settings);
     return {
@@ -131,7 +134,7 @@ export class LocalActivity {
       leaseMs: Math.ceil(lease.lengthMs),
       role: settings.role,
       waitsFor: getWaitsFor(grant, awaitedKeys),
-      call,
+      call: calls.get(named),
       revoke: revocationReason,
       endsAt: revocationReason === undefined ? undefined : toBackendTime(lease.heldUntil),
     };

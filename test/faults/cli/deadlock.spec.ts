@@ -24,7 +24,7 @@ it('shows a deadlock between two processes as a cycle, and exits with 1', async 
         `account:${key} +held by AccountsService.transfer \\(.+, pid ${pid}\\), which waits for bank:account:${next}`,
       );
     for (const { code, stdout } of results) {
-      expect(stdout).toMatch(/Deadlock: (bank:account:[ab]) -> bank:account:[ab] -> \1\n/);
+      expect(stdout).toMatch(/Probable deadlock: (bank:account:[ab]) -> bank:account:[ab] -> \1\n/);
       expect(stdout).toMatch(link('a', first, 'b'));
       expect(stdout).toMatch(link('b', second, 'a'));
       expect(code).toBe(1);

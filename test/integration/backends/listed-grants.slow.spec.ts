@@ -78,7 +78,7 @@ describe.each(['redis', 'postgres'] as const)('on %s', (name) => {
 
       const refused = await cli('revoke', 'asked', '--id', id, '--yes');
       expect(refused).toMatchObject({ code: 1, stdout: expect.stringContaining('newer readers share') });
-      expect(refused.stdout).toContain('shared, oldest of 2 calls');
+      expect(refused.stdout).toContain('shared, one of 2 calls');
       expect([first.state, second.state]).toEqual(['held', 'held']);
 
       await second.release();

@@ -63,6 +63,12 @@ export class ActionDialog {
     this.#reason.value = '';
     this.#showStep('confirm');
     this.#dialog.showModal();
+
+    // The browser scrolls to the focused field, but the user must first see what the action applies to.
+    if (this.#dialog.scrollHeight > this.#dialog.clientHeight) {
+      getElement('action-title', HTMLElement).focus();
+      this.#dialog.scrollTop = 0;
+    }
   }
 
   async #send(): Promise<void> {

@@ -3,7 +3,20 @@
 import type { FormerLeader, Holder, Lock } from './api.js';
 import { type Child, h } from './dom.js';
 import { escapeInvisible, formatCount, formatDuration, formatTime } from './format.js';
-import { badge, badges, caller, cell, getKeywords, keyText, moreWaitsNote, note, rowGroup, table } from './parts.js';
+import {
+  badge,
+  badges,
+  caller,
+  cell,
+  deadlockBadge,
+  getKeywords,
+  keyText,
+  moreWaitsNote,
+  note,
+  revocationBadge,
+  rowGroup,
+  table,
+} from './parts.js';
 
 const WORDING = {
   locks: { holder: 'Holder', age: 'Held for', waiters: 'Waiters' },
@@ -68,7 +81,12 @@ function lockRows(lock: Lock, { name, allowRevoke, deadlockedKeys, longHolds }: 
   const wording = WORDING[name];
   // `undefined` stands for the row that explains missing holders.
   const holders = lock.holders.length === 0 || lock.unknownHolders > 0 ? [...lock.holders, undefined] : lock.holders;
-  const keyCell = h('th', { scope: 'rowgroup' }, keyText(lock.key), keyBadges(lock, deadlockedKeys.has(lock.key)));
+  const keyCell = h(
+    'th',
+    { scope: 'rowgroup', 'data-keywords': getPlurals(lock) },
+    keyText(lock.key),
+    keyBadges(lock, deadlockedKeys.has(lock.key)),
+  );
   const waitersCell = wording.waiters === undefined ? undefined : cell(wording.waiters, waiterList(lock));
   for (const shared of [keyCell, waitersCell]) shared?.setAttribute('rowspan', String(holders.length));
   // The first row has a fixed ID, so that the key and the waiters keep their elements when the holder changes.
@@ -87,11 +105,21 @@ function lockRows(lock: Lock, { name, allowRevoke, deadlockedKeys, longHolds }: 
   return rowGroup(lock.key, ...rows);
 }
 
+/** Lets the filter `waiters` also find a row that says "1 waiter". */
+function getPlurals({ waiting, unknownHolders, holders }: Lock): string {
+  const plurals = [
+    waiting === 1 && 'waiters',
+    unknownHolders === 1 && 'unknown holders',
+    holders[0]?.permits === 1 && 'permits',
+  ];
+  return plurals.filter(Boolean).join(' ');
+}
+
 function keyBadges({ holders, unknownHolders }: Lock, isDeadlocked: boolean): Child {
   const { mode, permits, role } = holders[0] ?? {};
   const roleName = role && ROLES[role];
   return badges(
-    isDeadlocked && badge('danger', 'Deadlock'),
+    isDeadlocked && deadlockBadge(),
     permits === undefined
       ? mode === 'shared' && badge('info', 'Shared')
       : badge('info', `${holders.length + unknownHolders} of ${formatCount(permits, 'permit')}`),
@@ -104,9 +132,9 @@ function holderDetails(holder: Holder): Child[] {
   return [
     caller(holder),
     badges(
-      callers > 1 && badge('neutral', `Oldest of ${formatCount(callers, 'call')}`),
+      callers > 1 && badge('neutral', `One of ${formatCount(callers, 'call')}`),
       isSilent && badge('warning', `Last seen ${formatDuration(heartbeatAgeMs)} ago`),
-      revocation && badge('warning', revocation.isConfirmed ? 'Revoked' : 'Revoke requested'),
+      revocationBadge(holder),
     ),
     revocation && note('Reason: ', h('bdi', {}, revocation.reason)),
     ...waitsFor.map((key) => note('waits for ', keyText(key))),

@@ -16,6 +16,14 @@ export function badges(...children: Child[]): Child {
   return children.some(Boolean) && h('div', { class: 'badges', 'data-id': 'badges' }, ...children);
 }
 
+export function deadlockBadge(): HTMLElement {
+  return badge('danger', 'Probable deadlock');
+}
+
+export function revocationBadge({ revocation }: Holder): Child {
+  return revocation && badge('warning', revocation.isConfirmed ? 'Revoked' : 'Revoke requested');
+}
+
 export function keyText(key: string): HTMLElement {
   return h('code', { class: 'key' }, key);
 }

@@ -16,6 +16,8 @@ export class Poller {
   #timer: ReturnType<typeof setTimeout> | undefined;
   /** Identifies the latest request. The responses to earlier ones are ignored. */
   #requestNumber = 0;
+  /** When the next refresh was first due, by `performance.now()`. */
+  #dueAt = 0;
 
   /** @param onRefresh called with each request */
   constructor(
@@ -40,9 +42,12 @@ export class Poller {
     this.onChange();
   }
 
-  /** Starts the interval again. Showing a reading with many rows takes long enough to interrupt a user who is typing. */
+  /**
+   * Starts the interval again, because showing a reading with many rows takes long enough to interrupt a user who is
+   * typing. A refresh that is already due is not postponed, so the delay is at most one interval.
+   */
   postpone(): void {
-    if (!this.reading || this.isSlow) return;
+    if (!this.reading || this.isSlow || performance.now() >= this.#dueAt) return;
     this.#cancel();
     this.#timer = setTimeout(() => this.#poll(), INTERVAL_MS);
   }
@@ -60,6 +65,7 @@ export class Poller {
     this.#cancel();
     this.error = typeof result === 'string' ? result : undefined;
     if (typeof result !== 'string') this.reading = { state: result, at: new Date() };
+    this.#dueAt = performance.now() + INTERVAL_MS;
     this.#timer = setTimeout(() => this.#poll(), INTERVAL_MS);
     this.onChange();
   }

@@ -3,9 +3,10 @@
  * cannot hit a later holder of the key.
  */
 
+import { describePendingRevocation, explainCycle } from '../../../core/operations/describe-chain.js';
 import type { RevokeResponse } from '../dashboard.messages.js';
 import type { Action } from './action.dialog.js';
-import { type Claim, type Holder, sendRevoke, type State } from './api.js';
+import { type Chain, type Claim, type Holder, sendRevoke, type State } from './api.js';
 import { ownerText } from './claims.view.js';
 import { type Child, h } from './dom.js';
 import { formatCount, formatDuration } from './format.js';
@@ -65,13 +66,41 @@ function describeWait({ chains }: State, { id, waitsFor }: Holder): Child {
   if (waitsFor.length === 0 && blocked.length === 0) return undefined;
 
   const keys = waitsFor.length > 0 ? keyLines(waitsFor) : ['A key in another namespace'];
-  const advice = blocked.some(({ isCycle }) => isCycle)
-    ? 'This holder is itself waiting, in a deadlock. Revoking one grant of the deadlock is enough.'
-    : 'This holder is itself waiting. Check the holder that blocks it first.';
+  const ownCycle = blocked.find(({ isCycle }) => isCycle);
+  // A chain shows only one holder of each key, so another holder's way starts at the key that it waits for.
+  const chain = blocked[0] ?? chains.find(({ links }) => links.some(({ key }) => key && waitsFor.includes(key)));
+  const advice = ownCycle ? adviseOnCycle(ownCycle) : adviseOnChain(chain, chains);
   const effect = note(
     'Revoking does not end that wait: a nested call still runs its method when it gets its key, and the revoked call fails only afterwards.',
   );
-  return h('div', {}, ...keys, moreWaitsNote(waitsFor), h('div', { class: 'caution' }, advice), effect);
+  return h('div', {}, ...keys, moreWaitsNote(waitsFor), ...advice, effect);
+}
+
+function adviseOnCycle({ links }: Chain): Child[] {
+  const advice =
+    describePendingRevocation(links) ??
+    'If it lasts, revoke only one grant. Check again when its key has passed on, because another cycle can remain.';
+  return [caution('This holder is part of a probable deadlock.'), note(explainCycle(links)), caution(advice)];
+}
+
+/** Leads to the end of the chain, because the holder of the next key may be waiting too. */
+function adviseOnChain(chain: Chain | undefined, chains: readonly Chain[]): Child[] {
+  const { key, holder } = chain?.links.at(-1) ?? {};
+  if (key === undefined) return [caution('This holder is itself waiting. Check the holder that blocks it first.')];
+
+  const cycle = chains.find(({ links, isCycle }) => isCycle && links.some((link) => link.key === key));
+
+  if (cycle) {
+    const advice = describePendingRevocation(cycle.links) ?? 'Check that cycle first.';
+    return [caution(`This holder is itself waiting, behind a probable deadlock. ${advice}`)];
+  }
+
+  const advice = caution('This holder is itself waiting. Check the last known blocker first:');
+  return [advice, ...keyLines([key]), holder ? caller(holder) : note('Unknown holder')];
+}
+
+function caution(text: string): HTMLElement {
+  return h('div', { class: 'caution' }, text);
 }
 
 function keyLines(keys: readonly string[]): HTMLElement[] {

@@ -1,6 +1,6 @@
 /* The figures at the top. They ignore the filter. Leaders do not count, because they hold and wait by design. */
 
-import type { Lock, State } from './api.js';
+import type { JobState, Lock, State } from './api.js';
 import { type Child, h } from './dom.js';
 import { formatCount, formatDuration } from './format.js';
 import { getProblem } from './jobs.view.js';
@@ -29,7 +29,7 @@ export function summaryTiles(state: State): HTMLElement[] {
   return [
     tile('Held locks', qualify(countHeld(locks, state))),
     tile('Waiters', qualify(countWaiters(locks))),
-    tile('Known deadlocks', qualify(countDeadlocks(state))),
+    tile('Probable deadlocks', qualify(countDeadlocks(state))),
     tile('Job problems', state.jobsError === undefined ? countJobProblems(state) : UNKNOWN),
   ];
 }
@@ -78,8 +78,8 @@ function countDeadlocks({ chains }: State): Figure {
 }
 
 function countJobProblems({ jobs }: State): Figure {
-  const problems = jobs.flatMap((job) => getProblem(job)?.label ?? []);
-  const labels = [...problems, ...jobs.filter(({ paused }) => paused).map(() => 'paused')];
+  const problems = jobs.flatMap((job) => getProblem(job) ?? []);
+  const labels = [...problems.map(nameProblem), ...jobs.filter(({ paused }) => paused).map(() => 'paused')];
   const kinds = [...Map.groupBy(labels, String)].map(([label, { length }]) => `${length} ${label}`);
   return {
     count: problems.length,
@@ -87,6 +87,11 @@ function countJobProblems({ jobs }: State): Figure {
     detail: kinds.length === 1 || kinds.length === 2 ? kinds.join(', ') : `of ${formatCount(jobs.length, 'job')}`,
     target: jobs.length > 0 && { section: 'jobs' },
   };
+}
+
+/** The label of `skipped` is "scheduled", which names no problem. */
+function nameProblem({ code, label }: JobState): string {
+  return code === 'skipped' ? 'with an unknown next tick' : label;
 }
 
 function tile(title: string, { count, isLowerBound, tone, detail, target }: Figure): HTMLElement {

@@ -1,7 +1,7 @@
 import type { Page } from 'playwright-core';
 import { startDashboard } from './dashboard.fixture.js';
 import { getKeys, getSection, isInView, newPage, openWithState, useBrowser } from './page.fixture.js';
-import { createHolder, createLock, EMPTY_STATE } from './sample-state.js';
+import { createHolder, createLock, createWaiter, EMPTY_STATE } from './sample-state.js';
 
 useBrowser();
 
@@ -61,6 +61,23 @@ describe('the filter', () => {
     expect(found).toEqual(expected);
   });
 
+  it.each([
+    ['waiters', ['one', 'two']],
+    ['permits', ['permit']],
+    ['unknown holders', ['unnamed']],
+  ])('finds a row with only one of the %s', async (text, keys) => {
+    const holder = createHolder(1, 'Carts.edit', 12);
+    const locks = [
+      createLock('shop:one', [holder], [createWaiter(2, 'Carts.edit', 1, 3)]),
+      createLock('shop:two', [holder], [createWaiter(2, 'Carts.edit', 2, 3)]),
+      createLock('shop:permit', [{ ...holder, mode: 'shared', permits: 1 }]),
+      { ...createLock('shop:unnamed', []), state: 'heldByUnknown' as const, unknownHolders: 1 },
+    ];
+    const { page } = await openWithState({ ...EMPTY_STATE, locks });
+
+    expect(await filterBy(page, text)).toEqual(keys);
+  });
+
   it('finds a claim whose key was pasted with its quotes', async () => {
     const { url, locks } = await startDashboard();
     await locks.claim('document:7', { owner: 'ann', ttl: '10m' });
@@ -98,6 +115,19 @@ describe('the filter', () => {
 
     await page.getByText('Backend: refreshed').waitFor();
     expect(server.requests).toBe(2);
+  });
+
+  it('refreshes within 4 s although the user keeps typing', async () => {
+    const { page, server } = await openWithState(STATE);
+    server.response = { json: { ...STATE, kind: 'refreshed' } };
+
+    for (const letter of 'shop:car') {
+      await page.getByRole('searchbox').press(letter);
+      await page.clock.runFor(500);
+    }
+
+    await page.getByText('Backend: refreshed').waitFor();
+    expect(await page.getByRole('searchbox').inputValue()).toBe('shop:car');
   });
 
   it('keeps the rows themselves, because building a thousand takes too long for a keystroke', async () => {

@@ -106,7 +106,7 @@ describe.each([
       await page.getByRole('button', { name: 'Deadlocks' }).click();
       await saveScreenshot(page, `${name}-deadlock`, false);
       await page.getByRole('button', { name: 'Revoke shop:account:x' }).click();
-      await page.getByRole('dialog').getByText('itself waiting, in a deadlock').waitFor();
+      await page.getByRole('dialog').getByText('part of a probable deadlock').waitFor();
       await saveScreenshot(page, `${name}-deadlock-dialog`, false);
       await confirm(page, 'A deadlock', 'Revoked');
       expect(await web2.call('outcome', 'account:y')).toBe('done');

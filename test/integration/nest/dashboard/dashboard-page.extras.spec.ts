@@ -147,7 +147,7 @@ describe('with a real backend, the page', () => {
     const page = await newPage();
     await page.goto(`${url}/locks`);
 
-    await getSection(page, 'Blocking chains').getByText('Deadlock').waitFor();
+    await getSection(page, 'Blocking chains').getByText('Probable deadlock').waitFor();
     expect([(await getKeys(page)).sort(), await getKeys(page, 'Leaders')]).toEqual([['a', 'b'], ['relay']]);
 
     await page.getByRole('button', { name: 'ledger' }).click();

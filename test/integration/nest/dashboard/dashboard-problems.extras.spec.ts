@@ -2,6 +2,7 @@
 
 import type { Page } from 'playwright-core';
 import type { JobInfo } from 'nestjs-locked';
+import { createJobState } from '../../../../lib/core/operations/job-state.js';
 import type { DashboardState } from '../../../../lib/nest/dashboard/dashboard.messages.js';
 import {
   expectNoOverflow,
@@ -187,6 +188,14 @@ describe('a job', () => {
     expect((await getFigures(page))[3]).toBe('7');
   });
 
+  it('that is scheduled, but may have missed its unknown next tick, is counted by that problem', async () => {
+    const states = [{ ...createJobState('skipped'), severity: 'warning' as const }];
+    const { page } = await openWithState({ ...EMPTY_STATE, jobs: [{ ...failed, states }] });
+
+    const tile = page.locator('.tile', { hasText: 'Job problems' });
+    expect(await tile.locator('.note').textContent()).toBe('1 with an unknown next tick');
+  });
+
   it('shows each of its states, and their advice once', async () => {
     const job = createJob('shop:a', 'A.run', 600, 1_330, 'failed');
     const states = job.states.map((state) => ({ ...state, advice: 'Call forgetJob().' }));
@@ -273,8 +282,12 @@ describe('the dialog', () => {
   };
 
   it.each([
-    ['shop:order:1042', /Waits forshop:sku:lamp.*itself waiting, in a deadlock/, INCIDENT_STATE],
-    ['shop:invoice:77', /Waits forshop:account:a.*itself waiting\. Check the holder that blocks it/, UNUSUAL_STATE],
+    ['shop:order:1042', /Waits forshop:sku:lamp.*part of a probable deadlock/, INCIDENT_STATE],
+    [
+      'shop:invoice:77',
+      /Waits forshop:account:a.*itself waiting\. Check the last known blocker first:shop:account:aPayouts/,
+      UNUSUAL_STATE,
+    ],
     ['shop:a', /Waits forA key in another namespace.*itself waiting/, hiddenWait],
     ['shop:account:a', /^(?!.*waiting)/s, INCIDENT_STATE],
   ])('says whether the holder of %s is itself waiting', async (key, text, state) => {

@@ -9,6 +9,7 @@ import { closeDashboards, startDashboard } from './dashboard.fixture.js';
 import {
   expectNoOverflow,
   getFocusedName,
+  isInView,
   newPage,
   openWithState,
   saveScreenshot,
@@ -103,7 +104,7 @@ describe.each([
         const order = page.locator('tbody[data-id="shop:order"]');
         await order.getByText('2 waiters').click();
         expect(await order.locator('li .method').allTextContents()).toEqual(['Orders.pay', 'Orders.cancel']);
-        expect(await page.getByRole('main').innerText()).toMatch(/Known deadlocks.*can be missing.*acquire\(\)/s);
+        expect(await page.getByRole('main').innerText()).toMatch(/Probable deadlocks.*can be missing.*acquire\(\)/s);
         await saveScreenshot(page, `${name}-unknown-deadlock`, false);
 
         await page.getByRole('button', { name: 'Revoke shop:seat:0' }).click();
@@ -128,6 +129,26 @@ describe('with an invented state, the page', () => {
     await expectNoOverflow(page);
   });
 
+  it('opens a dialog that is taller than the screen at its key and holder, each time', async () => {
+    const { page } = await openWithState(INCIDENT_STATE, { viewport: { width: 320, height: 640 } });
+    const dialog = page.getByRole('dialog');
+
+    for (const [key, method] of [
+      ['shop:order:1042', 'OrdersService.cancel'],
+      ['shop:sku:lamp', 'StockService.recount'],
+    ] as const) {
+      await page.getByRole('button', { name: `Revoke ${key}` }).click();
+
+      await saveScreenshot(page, 'dialog-320-640', false);
+      expect([await isInView(dialog.getByText(key)), await isInView(dialog.getByText(method))]).toEqual([true, true]);
+      // A phone would open its keyboard for the field, and scroll to it.
+      expect(await getFocusedName(page)).toBe('action-title');
+      await page.keyboard.press('Tab');
+      expect(await getFocusedName(page)).toBe('action-reason');
+      await page.keyboard.press('Escape');
+    }
+  });
+
   it('says that a holder may wait for more keys than its heartbeat names', async () => {
     const waitsFor = Array.from({ length: 8 }, (_, index) => `shop:seat:${index}`);
     const locks = [createLock('shop:order', [createHolder(1, 'Orders.place', 5, { waitsFor })])];
@@ -148,7 +169,7 @@ describe('with an invented state, the page', () => {
 
     await refreshWith({ json: withReaders(2) });
 
-    await page.getByText('Oldest of 2 calls').waitFor();
+    await page.getByText('One of 2 calls').waitFor();
     expect(await getFocusedName(page)).toBe('Revoke shop:catalog from web-1');
     await page.keyboard.press('Enter');
     await page.getByLabel('Reason').fill('It hangs');

@@ -97,4 +97,90 @@ describe('blocking chains', () => {
     holdThenWait('writer', 'b', 'a');
     expect(await list()).toEqual(['cycle a@reader b@writer']);
   });
+
+  test('the reader that waits names the grant that it shares with an older reader', async () => {
+    const { locks } = fleet.start('readers');
+    await locks.acquire('a', { mode: 'shared', method: 'Catalog.export' });
+    await fleet.clock.advance(500);
+    const waitForB = async () => {
+      await pause(fleet.clock, 10);
+      await locks.using('b', { wait: '5s' }, () => undefined);
+    };
+    watch(locks.using(['a', 'c'], { mode: 'shared', method: 'Catalog.price', label: 'price' }, waitForB));
+    await fleet.clock.advance(1);
+    holdThenWait('writer', 'b', 'a', { second: { wait: '1m' } });
+    await fleet.clock.advance(VISIBLE_MS + 10);
+    const operator = fleet.start('operator').locks;
+
+    const { holders, chains } = await operator.inspect('a');
+
+    const since = new Date(Math.round(fleet.clock.wall()) - VISIBLE_MS - 511);
+    expect(holders).toMatchObject([{ method: 'Catalog.price', label: 'price', otherKeys: ['c'], callers: 2, since }]);
+    expect(chains[0]).toMatchObject({
+      isCycle: true,
+      links: expect.arrayContaining([{ key: 'a', holder: holders[0] }]),
+    });
+
+    await fleet.clock.advance(5_000);
+    expect((await operator.inspect('a')).holders).toMatchObject([{ method: 'Catalog.export', callers: 1 }]);
+  });
+
+  describe('with two permits', () => {
+    const permit = { permits: 2 };
+
+    test.each([
+      ['hung', {}],
+      ['?', { heartbeat: false }],
+    ])('a chain does not run in a circle, but ends at the holder that does not wait: %s', async (name, options) => {
+      holdThenWait('one', 'pool', 'b', { first: permit });
+      holdThenWait('two', 'b', 'c');
+      holdThenWait('three', 'c', 'pool', { second: permit });
+      await fleet.clock.advance(1);
+      fleet.start('hung', options).hold('pool', permit);
+
+      expect(await list()).toEqual([`b@two -> c@three -> pool@${name}`]);
+    });
+
+    test('a chain leaves a circle through the other holder, if that one waits too', async () => {
+      holdThenWait('one', 'pool', 'b', { first: permit });
+      holdThenWait('two', 'b', 'pool', { second: permit });
+      await fleet.clock.advance(1);
+      holdThenWait('three', 'pool', 'c', { first: permit });
+      fleet.start('hung').hold('c');
+
+      expect(await list()).toEqual(['b@two -> pool@three -> c@hung']);
+    });
+
+    test('a chain follows the holder that waits, if that leads to an end', async () => {
+      fleet.start('running').hold('pool', permit);
+      fleet.start('hung').hold('b');
+      holdThenWait('one', 'pool', 'b', { first: permit });
+
+      expect(await list()).toEqual(['pool@one -> b@hung']);
+    });
+
+    test('a deadlock names the holder that has been revoked', async () => {
+      holdThenWait('one', 'pool', 'b', { first: permit });
+      await fleet.clock.advance(1);
+      holdThenWait('three', 'pool', 'b', { first: permit });
+      holdThenWait('two', 'b', 'pool', { second: permit });
+      expect(await list()).toEqual(['cycle b@two pool@one']);
+      const { locks } = fleet.start('operator');
+      const { holders } = await locks.inspect('pool');
+
+      await fleet.finish(locks.revoke('pool', { id: holders[1]!.id, reason: 'A deadlock' }));
+
+      expect(await list()).toEqual(['cycle b@two pool@three']);
+    });
+  });
+
+  test('the log of a timeout calls a cycle of other calls a probable deadlock', async () => {
+    holdThenWait('one', 'a', 'b');
+    holdThenWait('two', 'b', 'a');
+    await fleet.clock.advance(1);
+    const outside = fleet.start('outside');
+    outside.hold('a', { wait: '5s' });
+    await fleet.clock.advance(5_100);
+    expect(outside.logs).toEqual([expect.stringMatching(/Probable deadlock: "[ab]" -> /)]);
+  });
 });
