@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { jest } from '@jest/globals';
 import { createCache } from 'cache-manager';
 import * as typeorm from 'typeorm';
@@ -62,6 +63,37 @@ describe('invalidate() inside a fenced transaction', () => {
     del.mockClear();
     await app.fencedTeller.fenced(async () => afterCommit(() => invalidate()));
     expect(del).toHaveBeenCalledTimes(1);
+  });
+
+  describe('with many keys', () => {
+    const KEY_COUNT = 350;
+
+    /** Returns the number of deletions after COMMIT, and the most that were in flight together. */
+    async function invalidateMany(deleteAgain: () => Promise<boolean>) {
+      const counts = { total: 0, inFlight: 0, peak: 0 };
+      const countAndDelete = async (): Promise<boolean> => {
+        counts.total++;
+        counts.peak = Math.max(counts.peak, ++counts.inFlight);
+        await setImmediate();
+        counts.inFlight--;
+        return await deleteAgain();
+      };
+
+      await app.fencedTeller.fenced(async () => {
+        for (let id = 0; id < KEY_COUNT; id++) await invalidate(id);
+        jest.spyOn(cache, 'del').mockImplementation(countAndDelete);
+      });
+      return { total: counts.total, peak: counts.peak };
+    }
+
+    it('repeats them in groups', async () => {
+      expect(await invalidateMany(() => Promise.resolve(true))).toEqual({ total: KEY_COUNT, peak: 100 });
+    });
+
+    it('sends the rest together once the cache has failed, so that its timeouts do not add up', async () => {
+      const fail = () => Promise.reject(new Error('The cache is down.'));
+      expect(await invalidateMany(fail)).toEqual({ total: KEY_COUNT, peak: KEY_COUNT - 100 });
+    });
   });
 
   it('reports a failure of the cache after COMMIT, and still completes the call and its other keys', async () => {

@@ -22,6 +22,9 @@ const GENERATION_SUFFIX = METADATA_SUFFIX + METADATA_SUFFIX;
 /** How long the cache keeps a generation. A load that takes longer could miss one, so its value is not cached. */
 export const GENERATION_TTL_MS = 24 * 60 * 60 * 1000;
 
+/** Thousands of concurrent invalidations would block the event loop. */
+const GROUP_SIZE = 100;
+
 /** Returns `undefined` if the key has not been invalidated recently. */
 export async function readGeneration(access: CacheAccess, key: string): Promise<string | undefined> {
   return parseMetadata(await getSharedStore(access).get(key + GENERATION_SUFFIX)).generation;
@@ -44,6 +47,20 @@ export async function invalidate(access: CacheAccess, key: string): Promise<void
     'The cache passed to invalidate() has failed, so it may still return the old value. Check the cache, and call invalidate() again.',
     { key, cause: failure.reason, outcome: 'unknown', transient: true },
   );
+}
+
+/** Invalidates each key, even if others fail, and returns the errors. */
+export async function invalidateAll(access: CacheAccess, keys: Iterable<string>): Promise<unknown[]> {
+  const remaining = [...keys];
+  const errors: unknown[] = [];
+
+  while (remaining.length > 0) {
+    // A cache that hangs would make each group wait for a timeout, so the keys after a failure are sent together.
+    const group = remaining.splice(0, errors.length > 0 ? remaining.length : GROUP_SIZE);
+    await Promise.all(group.map((key) => invalidate(access, key).catch((error: unknown) => errors.push(error))));
+  }
+
+  return errors;
 }
 
 async function startGeneration(access: CacheAccess, key: string): Promise<void> {
