@@ -48,6 +48,9 @@ describe.each([
   ['mariadb', TRIGGER],
   ['mariadb', PROCEDURE],
   ['mariadb', `CREATE TRIGGER a AFTER INSERT ON s FOR EACH ROW IF a THEN ${INSERT}; ${INSERT}; END IF`],
+  ['mariadb', `CREATE TRIGGER a AFTER INSERT ON s FOR EACH ROW FOLLOWS b IF a THEN ${INSERT}; ${INSERT}; END IF`],
+  ['mariadb', `CREATE TRIGGER a AFTER INSERT ON s FOR EACH ROW CASE WHEN a THEN ${INSERT}; ${INSERT}; END CASE`],
+  ['mariadb', `CREATE PROCEDURE p(a int) WHILE a DO ${INSERT}; ${INSERT}; END WHILE`],
 ] as const)('on %s, the definition %j', (engine, definition) => {
   it('neither writes nor locks', () => {
     for (const sql of [definition, `SELECT 1; ${definition}; /* a */ ${definition};`]) {

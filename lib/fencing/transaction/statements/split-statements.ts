@@ -4,8 +4,8 @@
 import type { SqlEngine } from '../../../sql-common/engine.js';
 import { isMysql, removeLeadingComments, removeQuotedText, splitAtSemicolons } from './sql-text.js';
 
-/** On MySQL and MariaDB, the body of a trigger may be an IF without BEGIN. */
-const OPENS_BODY = /\b(?:BEGIN|ROW\s+IF)\b/i;
+const ROUTINE = /\b(?:TRIGGER|PROCEDURE|FUNCTION|EVENT)\b/i;
+const CONTROL_FLOW = /\b(?:THEN|WHILE|LOOP)\b/i;
 
 /** Returns the statements that run now, with their comments and quoted text. Omits definitions that have an unquoted body. */
 export function splitStatements(sql: string, engine: SqlEngine): string[] {
@@ -19,9 +19,7 @@ export function splitStatements(sql: string, engine: SqlEngine): string[] {
     const code = removeLeadingComments(piece, engine);
     if (code === '') continue;
 
-    if (/^CREATE\b/i.test(code) && OPENS_BODY.test(removeQuotedText(code, engine))) {
-      definitionIndex = statements.length;
-    }
+    if (opensBody(code, engine)) definitionIndex = statements.length;
 
     statements.push(piece);
     if (definitionIndex === undefined || !/^END\b/i.test(code)) continue;
@@ -32,4 +30,13 @@ export function splitStatements(sql: string, engine: SqlEngine): string[] {
   }
 
   return statements;
+}
+
+function opensBody(statement: string, engine: SqlEngine): boolean {
+  if (!/^CREATE\b/i.test(statement)) return false;
+  const code = removeQuotedText(statement, engine);
+  if (/\bBEGIN\b/i.test(code)) return true;
+
+  // On MySQL and MariaDB, a body may also be an IF, a CASE or a loop without BEGIN.
+  return isMysql(engine) && ROUTINE.test(code) && CONTROL_FLOW.test(code);
 }
