@@ -96,8 +96,8 @@ export class NackRollback {
     if (!limiter.admit(this.method, this.method)) return;
 
     new Logger('nestjs-locked').warn(
-      `${this.#describe()} If the handler must store something before a nack, such as a count of attempts, nack in ` +
-        'afterCommit(). This warning is logged at most once a minute.',
+      `${this.#describe()} That is right for a nack in a catch block. If the handler must keep what it stores ` +
+        'before another nack, such as a count of attempts, make that nack in afterCommit(). This warning is logged at most once a minute.',
     );
   }
 
