@@ -8,6 +8,8 @@ import { testWithPackages } from './support/test-with-packages.ts';
 await main(async () => {
   const args = process.argv.slice(2);
   const { selectsSpecs } = readTestOptions(args);
+  // The specs inherit this, so the applications that they install get the newest packages too.
+  process.env.LOCKED_UNPINNED = '1';
   return await testWithPackages({
     name: 'newest',
     args: ['--all', ...(selectsSpecs ? [] : DEPENDENT_SPECS), ...args],

@@ -14,6 +14,15 @@
  * @property {string} [tests] a regular expression for the names of its tests, if those specs also test other clients
  */
 
+/**
+ * Pins what the tests install without a lock file, including indirect dependencies: npm ignores every version that was
+ * published after the start of this day, in UTC. test/README.md says how to update it.
+ */
+export const PUBLISHED_BEFORE = '2027-01-08';
+
+/** Returns npm's options for that date. There are none with LOCKED_UNPINNED, which `test:newest` sets. */
+export const listPinOptions = () => (process.env.LOCKED_UNPINNED ? [] : [`--before=${PUBLISHED_BEFORE}`]);
+
 const NESTJS_SPECS = [
   'test/(unit|integration)/nest/',
   'test/unit/monitoring/',

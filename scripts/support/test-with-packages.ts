@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { listPinOptions } from '../../test/versions.mjs';
 import { type Manifest, readLockFile, readManifest } from './manifest.ts';
 import { npm, run } from './run.ts';
 import { stage } from './stage.ts';
@@ -28,11 +29,11 @@ interface CopyOptions {
 }
 
 /** Installs other versions of the packages of one folder, and prints them. */
-async function replacePackages(folder: string, replacements: Replacement[]): Promise<void> {
+export async function replacePackages(folder: string, replacements: Replacement[]): Promise<void> {
   const lockFile = join(folder, 'package-lock.json');
   const before = readLockFile(lockFile);
   // The peer range of another package may not include a new version yet. With --force, npm can loop on such a conflict.
-  const options = ['--include=dev', '--ignore-scripts', '--legacy-peer-deps'];
+  const options = ['--include=dev', '--ignore-scripts', '--legacy-peer-deps', ...listPinOptions()];
   const install = (args: string[]) => npm(['install', ...options, ...args], folder);
   await install(replacements.filter(({ follows }) => !follows).flatMap(({ argument }) => argument ?? []));
   for (const { name, follows } of replacements) {

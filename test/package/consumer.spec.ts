@@ -23,7 +23,7 @@ describe('the packed tarball in a NestJS 11 application', () => {
   beforeAll(async () => {
     packed = await pack();
     await cp('test/package/consumer', packed.folder, { recursive: true });
-    await runNpm(packed.folder, 'install', packed.tarball, '--prefer-offline', '--no-audit', '--no-fund');
+    await runNpm(packed.folder, 'install', packed.tarball, '--no-audit', '--no-fund');
   }, 300_000);
 
   afterAll(() => packed.remove());

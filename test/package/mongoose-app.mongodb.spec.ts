@@ -21,7 +21,7 @@ describe('the packed tarball in an application with @nestjs/mongoose and no othe
     server = await startMongodb();
     packed = await pack();
     await cp('test/package/mongoose-app', packed.folder, { recursive: true });
-    await runNpm(packed.folder, 'install', packed.tarball, '--prefer-offline', '--no-audit', '--no-fund');
+    await runNpm(packed.folder, 'install', packed.tarball, '--no-audit', '--no-fund');
     expect(await run(...TSC)).toEqual({ code: 0, output: '' });
   }, 600_000);
 

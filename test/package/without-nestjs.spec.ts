@@ -24,7 +24,7 @@ describe('the packed tarball in a project that has only ioredis', () => {
   beforeAll(async () => {
     [packed, server] = await Promise.all([pack(), startRedis()]);
     await writeFile(join(packed.folder, 'package.json'), '{ "private": true }');
-    await runNpm(packed.folder, 'install', packed.tarball, 'ioredis@6', '--prefer-offline', '--no-audit', '--no-fund');
+    await runNpm(packed.folder, 'install', packed.tarball, 'ioredis@6', '--no-audit', '--no-fund');
   }, 300_000);
 
   afterAll(() => Promise.all([packed.remove(), server.stop()]));

@@ -17,7 +17,7 @@ let postgres: SqlServer;
 
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), 'nestjs-locked-drivers-'));
-  await runNpm(folder, 'install', ...DRIVERS, '--prefer-offline', '--no-audit', '--no-fund', '--ignore-scripts');
+  await runNpm(folder, 'install', ...DRIVERS, '--no-audit', '--no-fund', '--ignore-scripts');
   [mariadb, postgres] = await Promise.all([startMariadb(), startPostgres()]);
 }, 300_000);
 afterAll(() => Promise.all([mariadb.stop(), postgres.stop(), rm(folder, { recursive: true })]));

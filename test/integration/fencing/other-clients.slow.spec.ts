@@ -128,7 +128,7 @@ if (IS_FULL_RUN && isSelected('prisma-7')) {
     try {
       await (await fixture.open()).query('INSERT INTO stock (id, sold) VALUES (1, 0)');
       await cp('test/integration/fencing/clients/prisma/guard-app', packed.folder, { recursive: true });
-      const quiet = ['--prefer-offline', '--no-audit', '--no-fund', '--ignore-scripts', '--loglevel=error'];
+      const quiet = ['--no-audit', '--no-fund', '--ignore-scripts', '--loglevel=error'];
       await runNpm(packed.folder, 'install', packed.tarball, ...quiet);
       await run('node_modules/prisma/build/index.js', 'generate', '--schema=schema.prisma');
 

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parsePackOutput } from '../../../scripts/support/pack-output.ts';
 import { npm } from '../../../scripts/support/run.ts';
+import { listPinOptions } from '../../versions.mjs';
 import { prepareOnce } from '../servers/prepared-data.js';
 
 /** A file next to the tarball that lists the tarball's paths. */
@@ -35,7 +36,10 @@ export async function pack(): Promise<Packed> {
   };
 }
 
-/** Runs npm in a folder and returns its stdout. */
+/**
+ * Runs npm in a folder and returns its stdout. An installation gets the versions of `PUBLISHED_BEFORE`. With
+ * `--prefer-offline`, it gets older ones if npm's cache is older than that day.
+ */
 export function runNpm(folder: string, ...args: string[]): Promise<string> {
-  return npm([...args, '--prefix', folder]);
+  return npm([...args, ...listPinOptions(), '--prefix', folder]);
 }

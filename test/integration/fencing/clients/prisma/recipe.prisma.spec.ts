@@ -23,7 +23,7 @@ beforeAll(async () => {
   const cwd = packed.folder;
   await cp('test/package/joined-app', cwd, { recursive: true });
   await cp(join(cwd, 'prisma/main.ts'), join(cwd, 'prisma-6/main.ts'));
-  await runNpm(cwd, 'install', packed.tarball, '--prefer-offline', '--no-audit', '--no-fund');
+  await runNpm(cwd, 'install', packed.tarball, '--no-audit', '--no-fund');
   // Prisma is too large to install again.
   for (const folder of ['prisma', 'prisma-6']) {
     assertDeclared([`tools/${folder}`]);
