@@ -8,12 +8,12 @@ import { launchChromium } from '../../support/launch-chromium.js';
 /** What people search for, and the page or section below docs/ that must be the first result. */
 const SEARCHES = Object.entries({
   timeout: 'guides/busy-lost-unavailable.html#timeout',
-  retry: 'guides/busy-lost-unavailable.html#timeout',
-  409: 'guides/busy-lost-unavailable.html#timeout',
+  retry: 'guides/busy-lost-unavailable.html#retry',
+  409: 'guides/busy-lost-unavailable.html#retry',
   503: 'guides/busy-lost-unavailable.html',
   ttl: 'reference/leases.html',
   extend: 'reference/leases.html',
-  expire: 'reference/leases.html#when-a-lock-expires',
+  expire: 'reference/leases.html#when-locks-expire',
   sigterm: 'operations/shutdown.html',
   install: 'guides/quick-start.html',
   mutex: 'guides/lock-a-method.html',
