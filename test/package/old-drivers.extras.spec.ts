@@ -11,7 +11,7 @@ const TSC = [
   ...['--types', 'node', '--typeRoots', resolve('node_modules/@types')],
 ];
 
-const QUIET = ['--prefer-offline', '--no-audit', '--no-fund', '--ignore-scripts'];
+const QUIET = ['--no-audit', '--no-fund', '--ignore-scripts'];
 
 describe('the packed tarball, in an application with old drivers', () => {
   let packed: Packed;
