@@ -3,6 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import { jest } from '@jest/globals';
 import { Locker } from 'nestjs-locked/core';
 import { redisQuorum } from 'nestjs-locked/redis';
+import { QuorumNode } from '../../../lib/backends/redis/quorum/quorum.node.js';
 import { isBusy } from '../../../lib/core/contract/backend.js';
 import { LockBackendError } from '../../../lib/core/contract/errors.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
@@ -35,6 +36,7 @@ describe('a quorum of three Redis servers', () => {
 
   afterEach(() => {
     jest.useRealTimers();
+    jest.restoreAllMocks();
     return fixture.close();
   });
 
@@ -97,6 +99,35 @@ describe('a quorum of three Redis servers', () => {
     // A command that waited for the next connection attempts would never end.
     stopTimers();
     for (let attempt = 0; attempt < 10; attempt++) await expectBackendError(fixture.tryAcquire(client));
+  });
+
+  it('renews a hold on a server whose late grant arrives together with the renewal', async () => {
+    const holder = fixture.client();
+    await holder.ping();
+    const granted = Promise.withResolvers<void>();
+    const delivery = Promise.withResolvers<void>();
+    // The first server's own tokens must differ from those that the quorum chooses.
+    await fixture.setClockAhead(2, 60_000);
+    jest.spyOn(QuorumNode.prototype, 'acquire').mockImplementationOnce(async function (this: QuorumNode, request) {
+      const reply = await this.acquire(request);
+      granted.resolve();
+      await delivery.promise;
+      return reply;
+    });
+    const hold = await fixture.acquireOrFail(holder);
+    await granted.promise;
+    // The renewal now needs the first server.
+    await fixture.server(3).kill();
+
+    // The renewal is submitted after the quorum's tokens, and before their batch is sent.
+    const submitted = Promise.withResolvers<void>();
+    jest.spyOn(QuorumNode.prototype, 'raise').mockImplementationOnce(function (this: QuorumNode, ...args) {
+      submitted.resolve();
+      return this.raise(...args);
+    });
+    delivery.resolve();
+    await submitted.promise;
+    expect(await hold.renew?.(10_000)).not.toBe(false);
   });
 
   it('keeps a hold when one server restarts empty, and restores the hold on that server', async () => {
