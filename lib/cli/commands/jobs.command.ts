@@ -46,7 +46,8 @@ export const jobs: Command = {
 };
 
 /** The job's states decide whether it has a problem. The limit only says for how long a problem is tolerated. */
-function findProblems({ states, error, overdueMs, failingMs }: JobInfo, limitMs: number): string[] {
+function findProblems(job: JobInfo, limitMs: number): string[] {
+  const { states, error, overdueMs, failingMs } = job;
   if (error !== undefined) return [error];
 
   const codes = states.filter(({ severity }) => severity !== 'normal').map(({ code }) => code);
@@ -60,7 +61,23 @@ function findProblems({ states, error, overdueMs, failingMs }: JobInfo, limitMs:
     problems.push(`The job has been failing for ${formatDuration(failingMs)}.`);
   }
 
+  // A process that starts ends the delay of a tick that was given up, which must not clear the alert.
+  const givenUpMs = getAgeOfGivenUpTick(job);
+
+  if (problems.length === 0 && givenUpMs > limitMs) {
+    problems.push(`The job has given up the tick that was due ${formatDuration(givenUpMs)} ago.`);
+  }
+
   return problems;
+}
+
+/** Returns 0 unless the job is failing because its last tick was given up. */
+function getAgeOfGivenUpTick({ states, lastRun }: JobInfo): number {
+  const { since, ageMs = 0 } = states.find(({ code }) => code === 'failing') ?? {};
+  if (!since || lastRun?.outcome !== 'givenUp' || !lastRun.tick) return 0;
+
+  const backendTime = since.getTime() + ageMs;
+  return backendTime - lastRun.tick.getTime();
 }
 
 function printJobs(output: Output, found: readonly JobInfo[], target: Target): void {

@@ -35,16 +35,18 @@ export function judgeJob(evidence: JobEvidence): JobState[] {
   const last = findLastRun(record, facts);
   const run = findRun(evidence);
   const runCode = run && judgeRun(evidence, now - run.startedAt.getTime());
+  const dueAt = record.next ?? Infinity;
+  const mayHaveLostRun = isBeforeLoss(facts, dueAt);
   // A tick that was skipped or given up can still be stored as the next one.
   const isNextSettled =
     record.next !== undefined && record.next <= Math.max(record.settled ?? 0, facts.skippedUntil ?? 0);
-  const isDueTimeKnown = !isNextSettled || findPeriodMs(record, facts) !== undefined;
+  // A process restores a settled tick as the next one only if it has seen a run of it hang.
+  const hasLostHungRun = mayHaveLostRun && dueAt <= (record.settled ?? -Infinity);
+  const isDueTimeKnown = !isNextSettled || hasLostHungRun || findPeriodMs(record, facts) !== undefined;
   // The timer of an interval fires up to one period after its tick.
   const mayBeOverdue = overdueMs > OVERDUE_AFTER_MS + (status.intervalMs ?? 0);
   const isOverdue = mayBeOverdue && isDueTimeKnown;
 
-  const dueAt = record.next ?? Infinity;
-  const mayHaveLostRun = isBeforeLoss(facts, dueAt);
   // Only a process that schedules the job notes a loss, or reports a missed tick.
   const wasScheduledWhenDue = mayHaveLostRun || dueAt <= (facts.missedUntil ?? -Infinity);
   // No run would ever end such a problem if the job has been removed from the code.

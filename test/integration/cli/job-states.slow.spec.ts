@@ -90,6 +90,16 @@ describe('after a crash of Redis', () => {
     }).toEqual(expected);
     if (key === 'given-up') expect(row?.['NEXT DUE']).toBe(new Date(NEXT_TICK).toISOString().replace('.000', ''));
   });
+
+  it.each([
+    ['30m', 1],
+    ['2h', 0],
+  ])('--max-overdue %s exits with %i if a tick of an hour ago has just been given up', async (limit, exitCode) => {
+    const env = { LOCK_URL: getUrl('an append-only file'), LOCK_NAMESPACE: 'shop' };
+    const { code } = await runCli(['jobs', 'given-up', '--max-overdue', limit], env);
+
+    expect(code).toBe(exitCode);
+  });
 });
 
 it('does not fail --max-overdue for a job that waits for the timer of its interval', async () => {

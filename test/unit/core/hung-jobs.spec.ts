@@ -4,6 +4,7 @@ import {
   type JobOptions,
   lockChannels,
   type Locker,
+  LockLostError,
   type RunEvent,
   type TickEvent,
 } from '../../../lib/core/index.js';
@@ -381,28 +382,54 @@ describe('a run that finishes after `maxHold`', () => {
       expect(warnings).toEqual([expect.stringMatching(/"job" was given up .* `maxHold`/)]);
     });
 
-    it.each<[string, JobWork]>([
-      ['givenUp', never],
-      ['done', () => (started.length === 1 ? sleep(2_000) : never())],
-    ])('is no longer shown as running once a process starts, if its tick is %s', async (outcome, work) => {
-      await repeatTick(3, work);
-      const locker = startProcess();
-      await locker.job('job', every(60 * SECOND), MAX_HOLD).syncSchedule();
-
-      const nextDue = new Date(start + 120 * SECOND);
-      expect(await locker.jobStatus('job')).toMatchObject({ lastRun: { outcome }, running: undefined, nextDue });
-    });
-
-    it('is done if its last attempt returns after a process has started', async () => {
-      const late = gate();
-      await repeatTick(3, () => (started.length === 3 ? late.opened : never()));
-      await startProcess()
+    const startInstance = () =>
+      startProcess()
         .job('job', every(60 * SECOND), MAX_HOLD)
         .syncSchedule();
-      late.open();
-      await fixture.settle();
 
-      expect([(await readRecord()).last?.outcome, errors]).toEqual(['done', []]);
+    it('is no longer shown as running once a process starts, if its tick is given up', async () => {
+      await repeatTick(3, never);
+      await startInstance();
+
+      expect(await startProcess().jobStatus('job')).toMatchObject({
+        lastRun: { outcome: 'givenUp' },
+        running: undefined,
+        nextDue: new Date(start + 120 * SECOND),
+      });
+    });
+
+    it('is still shown as running once a process starts, if another attempt has done its tick', async () => {
+      await repeatTick(3, () => (started.length === 1 ? sleep(10_000) : never()));
+      await startInstance();
+
+      expect(await startProcess().jobStatus('job')).toMatchObject({
+        lastRun: { outcome: 'done' },
+        running: { tick: new Date(start + 60 * SECOND) },
+      });
+    });
+
+    it.each([
+      ['1, start, 2, 3', ['rejects', 'rejects', 'resolves']],
+      ['start, 1, 2, 3', ['rejects', 'rejects', 'resolves']],
+      ['start, 2, 1, 3', ['rejects', 'rejects', 'resolves']],
+      ['start, 3, 2, 1', ['resolves', 'rejects', 'rejects']],
+    ])('rejects each repeated attempt if the attempts return and a process starts as %s', async (steps, expected) => {
+      const ends = [gate(), gate(), gate()];
+      const results: string[] = [];
+      await repeatTick(3, () => ends[started.length - 1]!.opened);
+
+      for (const step of steps.split(', ')) {
+        if (step === 'start') {
+          await startInstance();
+          continue;
+        }
+
+        ends[Number(step) - 1]!.open();
+        await fixture.settle();
+        results.push(errors.pop() instanceof LockLostError ? 'rejects' : 'resolves');
+      }
+
+      expect([(await readRecord()).last?.outcome, results]).toEqual(['done', expected]);
     });
 
     it('lets the next tick start with its first attempt if all repeats hang', async () => {

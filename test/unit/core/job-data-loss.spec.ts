@@ -222,10 +222,19 @@ describe('the last result of a job', () => {
     await fixture.clock.advance(1_000);
   }
 
-  it.each([
-    ['tick', runTick],
-    ['forced run', runNow],
-  ])('is unknown after each loss of a %s, until the next run', async (_, run) => {
+  /** Returns a snapshot from before the tick. */
+  async function giveUpTick(work: JobWork): Promise<(string | undefined)[]> {
+    allowWarnings(/was given up for this tick/);
+    const lockers = [await startProcess(), await startProcess(), await startProcess()];
+    const snapshot = await takeSnapshot();
+    await advanceToTick();
+    for (const locker of lockers) watch(getJob(locker, { maxHold: '1s' }).ring(work));
+    await fixture.clock.advance(10_000);
+    expect((await getStatus()).lastRun?.outcome).toBe('givenUp');
+    return snapshot;
+  }
+
+  it('is unknown after each loss of a tick, until the next run', async () => {
     const locker = await startProcess();
 
     for (let losses = 0; losses < 2; losses++) {
@@ -233,7 +242,7 @@ describe('the last result of a job', () => {
       expect((await getStatus()).lastRun?.outcome).toBe('failed');
 
       const snapshot = await takeSnapshot();
-      await run(locker, record);
+      await runTick(locker, record);
       await restart(snapshot);
       expect(await getStatus()).toMatchObject(UNKNOWN);
     }
@@ -246,6 +255,69 @@ describe('the last result of a job', () => {
     await reconnect();
 
     expect(await getStatus()).toMatchObject({ lastRun: { outcome: 'failed' }, historyLostAt: undefined });
+  });
+
+  it('stays known if a success has replaced the failure of a later attempt, and the new server has kept its data', async () => {
+    const [first, second] = [await startProcess(), await startProcess()];
+    const options = { maxHold: '5m' } as const;
+    const end = gate();
+    await runTick(first, () => end.opened, options);
+
+    // The first attempt returns in time, but cannot record that until the second one has failed.
+    const { always } = getBackend(first);
+    always.replaceMark = always.renew = fails(new Error('ECONNRESET'));
+    end.open();
+    const repeat = watch(getJob(second, options).ring(fail));
+    while (repeat.state === 'pending') await fixture.clock.advance(1_000);
+    expect((await getStatus()).lastRun?.outcome).toBe('failed');
+
+    delete always.replaceMark;
+    await fixture.clock.advance(60_000);
+    expect((await getStatus()).lastRun?.outcome).toBe('done');
+    await reconnect();
+
+    expect(await getStatus()).toMatchObject({ lastRun: { outcome: 'done' }, historyLostAt: undefined });
+  });
+
+  it('is the success of a repeat that returns in time, although its start is lost', async () => {
+    const [first, second] = [await startProcess(), await startProcess()];
+    const [firstEnd, secondEnd] = [gate(), gate()];
+    const options = { maxHold: '10s' } as const;
+    await runTick(first, () => firstEnd.opened, options);
+    const snapshot = await takeSnapshot();
+    const repeat = watch(getJob(second, options).ring(() => secondEnd.opened));
+    await fixture.clock.advance(15_000);
+    await restart(snapshot);
+
+    for (const end of [firstEnd, secondEnd]) {
+      end.open();
+      await fixture.settle();
+    }
+
+    expect(repeat.state).toBe('done');
+    expect((await getStatus()).lastRun?.startedAt.getTime()).toBeGreaterThan(start + HOUR);
+  });
+
+  it('is the older result if a forced run of the same tick is lost', async () => {
+    const locker = await startProcess();
+    await runTick(locker, fail);
+    const snapshot = await takeSnapshot();
+    await runNow(locker, record);
+    await restart(snapshot);
+
+    expect((await getStatus()).lastRun?.outcome).toBe('failed');
+  });
+
+  it('is the older result if the late success of a tick that was given up is lost', async () => {
+    const end = gate();
+    await giveUpTick(() => end.opened);
+    const snapshot = await takeSnapshot();
+    end.open();
+    await fixture.clock.advance(1_000);
+    expect((await getStatus()).lastRun?.outcome).toBe('done');
+    await restart(snapshot);
+
+    expect((await getStatus()).lastRun?.outcome).toBe('givenUp');
   });
 
   it('stays known if only the start of the next run is lost, which is not denied', async () => {
@@ -274,17 +346,36 @@ describe('the last result of a job', () => {
     expect((await getStatus()).failingMs).toBe(HOUR + 1_000);
   });
 
-  it('is unknown if a tick that was given up is lost, and the job waits for its next tick', async () => {
-    allowWarnings(/was given up for this tick/);
-    const lockers = [await startProcess(), await startProcess(), await startProcess()];
-    await advanceToTick();
-    for (const locker of lockers) watch(getJob(locker, { maxHold: '1s' }).ring(never));
-    await fixture.clock.advance(10_000);
-    expect((await getStatus()).lastRun?.outcome).toBe('givenUp');
+  it.each([
+    ['restarts empty', false],
+    ['loads a snapshot', true],
+  ])('is unknown, and the job stays overdue, if a tick was given up and the backend %s', async (_, hasSnapshot) => {
+    const snapshot = await giveUpTick(never);
+    await restart(hasSnapshot ? snapshot : []);
+    await fixture.clock.advance(HOUR);
 
+    expect(await fixture.locker.jobs()).toMatchObject([
+      { ...UNKNOWN, nextDue: at(1), states: [{ code: 'overdue', advice: undefined }] },
+    ]);
+  });
+
+  it('costs a paused job no further requests once it is lost', async () => {
+    const locker = await startProcess();
+    await runTick(locker, record);
+    await locker.pauseJob(KEY, REASON);
+
+    async function countRequests(): Promise<number> {
+      const { calls } = getBackend(locker);
+      await fixture.clock.advance(60_000);
+      calls.length = 0;
+      await fixture.clock.advance(180_000);
+      return calls.length;
+    }
+
+    const before = await countRequests();
     await restart();
 
-    expect(await getStatus()).toMatchObject({ ...UNKNOWN, nextDue: at(2) });
+    expect(await countRequests()).toBe(before);
   });
 });
 

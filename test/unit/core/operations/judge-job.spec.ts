@@ -4,7 +4,7 @@ import { judgeJob } from '../../../../lib/core/operations/judge-job.js';
 import type { JobFacts } from '../../../../lib/core/recipes/jobs/records/job-facts.js';
 import type { EndedRun, JobRecord, StartedRun } from '../../../../lib/core/recipes/jobs/records/job-record.js';
 import { toJobStatus } from '../../../../lib/core/recipes/jobs/records/job.status.js';
-import { dropSettledLateRun } from '../../../../lib/core/recipes/jobs/runs/late-runs.js';
+import { dropGivenUpRun } from '../../../../lib/core/recipes/jobs/runs/late-runs.js';
 import { createHolder, createLock, NOW } from '../../../integration/nest/dashboard/sample-state.js';
 
 /** All times of this spec are in seconds. Unless a case says otherwise, the job has a tick every ten minutes. */
@@ -53,10 +53,13 @@ function restored(change: Partial<EndedRun> = {}): Case {
 /** The backend has restarted empty while the run of 700 s ago was hanging past `maxHold`. */
 const LOST_LATE_RUN: Case = { record: { settled: ago(1_300), next: ago(700) }, facts: { historyLostAt: ago(60) } };
 
+/** The same after the third run, which has given the tick up. */
+const LOST_GIVEN_UP: Case = { ...LOST_LATE_RUN, record: { settled: ago(700), next: ago(700) } };
+
 function restartAfterGivingUp(): JobRecord {
   const run = started(130, { attempt: 0, isLate: true }).run!;
   const record = { ...ended(130, { outcome: 'givenUp' }), run, next: ago(130) };
-  return dropSettledLateRun(record, { lastDue: () => ago(130), nextDue: () => ago(130 - PERIOD) }) ?? record;
+  return dropGivenUpRun(record, { lastDue: () => ago(130), nextDue: () => ago(130 - PERIOD) }) ?? record;
 }
 
 function judge({ record, facts = {}, lock }: Case) {
@@ -141,6 +144,7 @@ it.each<[string, JobStateCode[], Case]>([
     { record: ended(1_206), facts: INTERVAL, lock: heldFor(606) },
   ],
   ['has lost a run that hangs past maxHold', ['overdue'], LOST_LATE_RUN],
+  ['has lost a tick that was given up while its runs hang', ['overdue'], LOST_GIVEN_UP],
   ['was given up, and whose processes have restarted', ['failing'], { record: restartAfterGivingUp() }],
 ])('a job that %s has the states %j', (_, codes, job) => {
   expect(judge(job).map(({ code }) => code)).toEqual(codes);
@@ -166,6 +170,7 @@ it.each<[string, string | undefined, Case]>([
   ['has lost the run after a success', 'The last result is unknown', restored()],
   ['has lost the run after a failure', 'The last result is unknown', restored(FAILED)],
   ['has lost a run that hangs past maxHold', 'a run may have started', LOST_LATE_RUN],
+  ['has lost a tick that was given up while its runs hang', 'a run may have started', LOST_GIVEN_UP],
   ['hangs after a snapshot', 'may delay the next one', { record: ended(1_206), lock: heldFor(606) }],
   ['has succeeded since a loss', undefined, { record: ended(130), facts: { historyLostAt: ago(200) } }],
 ])('a job that %s has the reason %j', (_, reason, job) => {

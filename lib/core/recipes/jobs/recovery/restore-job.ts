@@ -40,15 +40,12 @@ export async function restoreJob(job: JobRuntime): Promise<void> {
   });
 
   if (isBehind(record, progress)) await restoreProgress(job, progress);
-  else if (lacksEnd(record, progress)) await records.update((current) => dropReplacedRun(current, progress));
-
   await settleSkippedTicks(records, snapshot.facts, definition.schedule);
 }
 
 async function restoreProgress({ records, definition }: JobRuntime, progress: JobProgress): Promise<void> {
-  const { settled, next = settled, lastStart } = progress;
-  // A run that hangs keeps a settled tick as the next one, and that run is not restored.
-  const nextField = next > settled ? { next } : getNextField(definition.schedule, settled);
+  const { settled, next, lastStart } = progress;
+  const nextField = next === undefined ? getNextField(definition.schedule, settled) : { next };
 
   await records.update((current) => {
     const { run, last } = current;
@@ -56,16 +53,6 @@ async function restoreProgress({ records, definition }: JobRuntime, progress: Jo
     if (!isBehind(current, progress) || (run && run.since > lastStart)) return undefined;
     return { settled, ...(last && { last }), ...nextField };
   });
-}
-
-/**
- * Removes the last run if the backend has lost a forced run of the same tick. Such a run does not advance `settled`, so a
- * reader could not tell that the stored result is outdated.
- */
-function dropReplacedRun(record: JobRecord, progress: JobProgress): JobRecord | undefined {
-  const { last, run, ...schedule } = record;
-  const isReplaced = last && (record.settled ?? -Infinity) <= last.since && lacksEnd(record, progress);
-  return isReplaced && (!run || run.since <= progress.lastStart) ? schedule : undefined;
 }
 
 /** Returns the latest tick or start that the record lacks, or `undefined` if it lacks nothing. */
@@ -77,9 +64,13 @@ function findLatestLostTime(record: JobRecord, progress: JobProgress): number | 
   return times.length > 0 ? Math.max(...times) : undefined;
 }
 
-/** Whether a run has ended that began after the record's last one. */
-function lacksEnd({ last }: JobRecord, { lastStart }: JobProgress): boolean {
-  return (last?.ended ?? -Infinity) < lastStart;
+/**
+ * Whether the record has lost a run that began after its last one. An earlier `last` alone proves no loss, because the
+ * success of an earlier attempt replaces the failure of a later one (see `late-runs.ts`).
+ */
+function lacksEnd(record: JobRecord, progress: JobProgress): boolean {
+  const { last } = record;
+  return (last?.ended ?? -Infinity) < progress.lastStart && (!last || isBehind(record, progress));
 }
 
 /** A run stays in the record until its tick is settled, or another run replaces it. */

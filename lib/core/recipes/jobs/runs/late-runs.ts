@@ -11,8 +11,8 @@
  * - A late run may also never finish, and no other process may be left to notice that. So marking a run as late makes
  *   the job overdue, and marking the last attempt gives the tick up. If any run of that tick ends after all, it
  *   corrects both.
- * - No process takes over a late run whose tick is settled, and its own process may have died. So a process that starts
- *   removes it from the record. Its end can still be merged.
+ * - No process takes over a run that was given up, and its own process may have died. So a process that starts removes
+ *   it from the record. Its end can still be merged.
  */
 
 import {
@@ -92,17 +92,23 @@ export function mergeRefund(record: JobRecord, own: StartedRun): JobRecord | und
     : undefined;
 }
 
-/** Returns the record without a late run whose tick is given up or done, or `undefined` if it has no such run. */
-export function dropSettledLateRun(record: JobRecord, schedule: Schedule): JobRecord | undefined {
-  const { run, settled, next = Infinity } = record;
-  if (!run?.isLate || settled === undefined || hasUnsettledRun(record)) return undefined;
+/** Returns the record without the late run that was given up, or `undefined` if it has no such run. */
+export function dropGivenUpRun(record: JobRecord, schedule: Schedule): JobRecord | undefined {
+  const { run, last, settled, next = Infinity } = record;
+  const isGivenUp = run?.isLate && last?.outcome === 'givenUp' && last.since === run.since;
+  if (!isGivenUp || settled === undefined) return undefined;
 
   return withoutRun(record, next <= settled ? schedule.nextDue(settled) : record.next);
 }
 
 /** Whether the record shows that another run has repeated the tick of `own`. */
-export function isRepeated({ run, last }: JobRecord, own: StartedRun): boolean {
+export function isRepeated({ run, last }: JobRecord, own: StartedRun, end: EndedRun): boolean {
   if (run?.id === own.id) return false;
+
+  // Only a later attempt replaces `own`. That one may be gone too, and an earlier attempt may have replaced its outcome.
+  const hasOnlyEarlierEnd = !run && last !== undefined && last.tick === own.tick && last.since < own.since;
+  if (hasOnlyEarlierEnd) return end.isLate === true && own.attempt < MAX_ATTEMPTS;
+
   return [run, last].some((other) => other !== undefined && other.tick === own.tick && other.since > own.since);
 }
 

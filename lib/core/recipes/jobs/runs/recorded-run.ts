@@ -230,7 +230,7 @@ async function recordMergedEnd(
   options: RetryOptions,
 ): Promise<boolean> {
   const { previous } = await records.updateWithRetry((record) => mergeEnd(record, mergeableStart, ended), options);
-  return !isRepeated(previous, mergeableStart);
+  return !isRepeated(previous, mergeableStart, ended.last);
 }
 
 /**
