@@ -9,6 +9,7 @@ import {
   Injectable,
   type MiddlewareConsumer,
   Module,
+  SetMetadata,
   type Type,
   UseFilters,
   UseGuards,
@@ -105,6 +106,17 @@ describe.each([
     await expect(starting).rejects.toThrow(`@UseLock does not work on Check.${method}: it belongs to a middleware`);
   });
 
+  it('is refused although the method has other metadata', async () => {
+    const useLock = UseLock(() => 'order');
+    const trace = SetMetadata('span', 'check');
+    const onClass = defineCheck(method, trace);
+    useLock(onClass);
+
+    for (const check of [defineCheck(method, applyDecorators(useLock, trace)), onClass]) {
+      await expect(serveWith(method, check)).rejects.toThrow('@UseLock does not work on Check');
+    }
+  });
+
   it('is refused at startup, on the class', async () => {
     const check = defineCheck(method, applyDecorators());
     UseLock(() => 'order')(check);
@@ -148,5 +160,29 @@ it('accepts a guard that inherits a locked route from the base class of a contro
   }
 
   const server = await serveWith('canActivate', Guard);
+  await request(server.getHttpServer()).get('/').expect(200, 'orders');
+});
+
+it('accepts a guard whose base class has the lock of a controller, but no route', async () => {
+  @UseLock(() => 'order')
+  class Base {}
+
+  @Injectable()
+  class Guard extends Base {
+    canActivate(): boolean {
+      return true;
+    }
+  }
+
+  @Controller()
+  @UseGuards(Guard)
+  class Orders extends Base {
+    @Get()
+    list(): string {
+      return 'orders';
+    }
+  }
+
+  const server = await serve({ controllers: [Orders] }, (created) => (app = created));
   await request(server.getHttpServer()).get('/').expect(200, 'orders');
 });
