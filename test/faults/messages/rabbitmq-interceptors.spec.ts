@@ -14,9 +14,10 @@ import {
 } from '@nestjs/microservices';
 import type { Channel, Message } from 'amqplib';
 import { lastValueFrom, of, timeout } from 'rxjs';
-import { LockModule, LockService, UseLock } from 'nestjs-locked';
+import { currentLease, LockModule, LockService, UseLock, type UseLockOptions } from 'nestjs-locked';
 import { Gate } from '../../support/gate.js';
 import { until } from '../../support/nest/application.js';
+import { untilLost } from '../../support/until-lost.js';
 import { orders, TEST_TIMEOUT_MS } from './fleet.js';
 import { useRabbitMq } from './rabbitmq.fixture.js';
 
@@ -38,7 +39,11 @@ const answerEarly: NestInterceptor = {
 let stopConsumer: (() => Promise<void>) | undefined;
 afterEach(() => stopConsumer?.());
 
-async function startConsumer(inner: NestInterceptor[], work: () => Promise<unknown>): Promise<void> {
+async function startConsumer(
+  inner: NestInterceptor[],
+  work: () => Promise<unknown>,
+  options?: UseLockOptions,
+): Promise<void> {
   let channel: Channel | undefined;
 
   async function workAndAck(context: RmqContext): Promise<void> {
@@ -51,7 +56,7 @@ async function startConsumer(inner: NestInterceptor[], work: () => Promise<unkno
   @UseInterceptors(withTenant)
   class Orders {
     @EventPattern('paid')
-    @UseLock(() => 'order')
+    @UseLock(() => 'order', options)
     @UseInterceptors(...inner)
     onPaid(@Ctx() context: RmqContext): Promise<void> {
       return workAndAck(context);
@@ -69,10 +74,10 @@ async function startConsumer(inner: NestInterceptor[], work: () => Promise<unkno
   @Module({ imports: [LockModule.forRoot({ backend: redisUrl, namespace: name })], controllers: [Orders] })
   class ConsumerModule {}
 
-  const options = { ...rabbit.transportOptions(), noAck: false, prefetchCount: 10 };
+  const transportOptions = { ...rabbit.transportOptions(), noAck: false, prefetchCount: 10 };
   const app = await NestFactory.createMicroservice(ConsumerModule, {
     transport: Transport.RMQ,
-    options,
+    options: transportOptions,
     logger: false,
   });
   await app.listen();
@@ -128,4 +133,19 @@ it('gives a handler with @UseLock the AsyncLocalStorage store of an outer interc
   await rabbit.send([{ id: 0 }]);
   await until(() => seen.length > 0);
   expect(seen).toEqual(['acme']);
+});
+
+it('leaves no event unacked if its lease is lost while an interceptor runs', async () => {
+  const outlastLease: NestInterceptor = {
+    async intercept(_context, next) {
+      await untilLost(currentLease('order'));
+      return next.handle();
+    },
+  };
+  const work = jest.fn(() => Promise.resolve());
+  await startConsumer([outlastLease], work, { maxHold: 500 });
+  await rabbit.send([{ id: 0 }]);
+  await until(() => work.mock.calls.length > 0);
+  await stopConsumer?.();
+  expect(await rabbit.finish()).toMatchObject({ queued: 0, deadLettered: 0 });
 });

@@ -1,7 +1,8 @@
 // An interceptor inside `@UseLock` can answer a request before its handler has ended, or even started.
 import { AsyncLocalStorage } from 'node:async_hooks';
-import type { Server } from 'node:http';
-import { setImmediate } from 'node:timers/promises';
+import { request as sendRequest, type Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { jest } from '@jest/globals';
 import {
   type CallHandler,
@@ -15,6 +16,7 @@ import {
   Query,
   Req,
   RequestTimeoutException,
+  Sse,
   type Type,
   UseInterceptors,
 } from '@nestjs/common';
@@ -26,16 +28,28 @@ import {
   defer,
   from,
   lastValueFrom,
+  mergeMap,
+  NEVER,
   Observable,
   of,
   retry,
   Subject,
+  takeUntil,
+  tap,
   throwError,
   timeout,
   toArray,
 } from 'rxjs';
 import request from 'supertest';
-import { currentLease, LockModule, LockService, memory, UseLock, type UseLockOptions } from 'nestjs-locked';
+import {
+  currentLease,
+  LockLostError,
+  LockModule,
+  LockService,
+  memory,
+  UseLock,
+  type UseLockOptions,
+} from 'nestjs-locked';
 import { listInterceptors } from '../../../lib/nest/metadata/contract-handler.js';
 import { findSurvivors } from '../../support/collect-garbage.js';
 import { Gate } from '../../support/gate.js';
@@ -65,10 +79,21 @@ const answerEarly = around((next) => {
 const passOn = around((next) => next.handle());
 const withTenant = (tenant: string) => around((next) => tenants.run(tenant, () => next.handle()));
 
-/** Answers at once, and starts the handler when the test opens `start`. */
+const waitFor = (wait: () => Promise<unknown>) => around((next) => from(wait()).pipe(mergeMap(() => next.handle())));
+
+/** Like ClsInterceptor, it does not pass an unsubscribe on. */
+function staySubscribed(start?: Gate): NestInterceptor {
+  return around((next) => {
+    const result = new Subject<unknown>();
+    void Promise.resolve(start?.pass()).then(() => next.handle().subscribe(result));
+    return result;
+  });
+}
+
+/** Answers at once, and starts the handler when the test opens `start`. An error would be an uncaught exception. */
 function startLater(start: Gate): NestInterceptor {
   return around((next) => {
-    void start.pass().then(() => next.handle().subscribe({ error: () => undefined }));
+    void start.pass().then(() => next.handle().subscribe());
     return of('accepted');
   });
 }
@@ -127,6 +152,12 @@ describe.each([
     expect(await isHeld(key)).toBe(true);
     gate.open();
     await waitUntilFree(key);
+  }
+
+  async function loseLease(): Promise<void> {
+    const lease = currentLease('order');
+    if (!lease.signal.aborted) void locks.revoke('order', { token: lease.token, reason: 'A test' });
+    await untilLost(lease);
   }
 
   beforeEach(() => {
@@ -267,6 +298,90 @@ describe.each([
     });
   });
 
+  describe('an interceptor that never unsubscribes', () => {
+    const awaitResult = around((next) => from(lastValueFrom(next.handle())));
+    const endAtGate = () => around((next) => next.handle().pipe(takeUntil(from(gate.pass()))));
+
+    async function serveEvents(inner: NestInterceptor[], handle: () => Observable<never>): Promise<void> {
+      @Controller()
+      class Events {
+        @Sse()
+        @UseInterceptors(...inner)
+        @UseLock(() => 'order')
+        watch(): Observable<never> {
+          return handle();
+        }
+      }
+      await serveControllers([Events]);
+    }
+
+    function openEvents() {
+      const { port } = app.getHttpServer().address() as AddressInfo;
+      const client = sendRequest({ host: '127.0.0.1', port, agent: false }, (response) => response.resume());
+      return client.on('error', () => undefined).end();
+    }
+
+    describe.each([
+      ['subscribes by hand', staySubscribed()],
+      ['awaits the result', awaitResult],
+    ])('because it %s', (_how, interceptor) => {
+      it('does not keep the key of a client that has left', async () => {
+        await serveEvents([interceptor], () => from(gate.pass()).pipe(mergeMap(() => NEVER)));
+        const client = openEvents();
+        await gate.entered;
+        expect(await isHeld()).toBe(true);
+        client.destroy();
+        await waitUntilFree();
+      });
+
+      it('does not keep the key of a silent Observable after a timeout', async () => {
+        await serveRoute({ inner: [timeOut, interceptor], handle: () => NEVER });
+        await post().expect(408);
+        await waitUntilFree();
+      });
+
+      it('holds the lock for a Promise after a timeout', async () => {
+        await serveRoute({ inner: [timeOut, interceptor], handle: () => gate.pass() });
+        await post().expect(408);
+        await expectHeldUntilGateOpens();
+      });
+
+      it('still gets the result of an Observable after the release, so that its transaction can end', async () => {
+        const result = new Subject<void>();
+        await serveRoute({ inner: [timeOut, interceptor], handle: () => result });
+        await post().expect(408);
+        await waitUntilFree();
+        expect(result.observed).toBe(true);
+      });
+    });
+
+    it('does not keep the key after a fallback, if the timeout is listed last', async () => {
+      const fallBack = around((next) => next.handle().pipe(timeout({ first: 1, with: () => of('fallback') })));
+      await serveRoute({ inner: [staySubscribed(), fallBack], handle: () => NEVER });
+      await post().expect(202, 'fallback');
+      await waitUntilFree();
+    });
+
+    it('does not keep the key of an event stream that another interceptor has ended', async () => {
+      const handle = jest.fn(() => NEVER);
+      await serveEvents([endAtGate(), staySubscribed()], handle);
+      openEvents();
+      await until(() => handle.mock.calls.length > 0);
+      await expectHeldUntilGateOpens();
+    });
+
+    it('does not keep the key of such a stream if its handler starts after the release', async () => {
+      const start = new Gate();
+      const handle = jest.fn(() => NEVER);
+      await serveEvents([endAtGate(), staySubscribed(start)], handle);
+      openEvents();
+      await expectHeldUntilGateOpens();
+      start.open();
+      await until(() => handle.mock.calls.length > 0);
+      await waitUntilFree();
+    });
+  });
+
   describe('a handler that starts after the release', () => {
     it('takes the lock again, in the context that its interceptor has chosen', async () => {
       const start = new Gate();
@@ -288,43 +403,146 @@ describe.each([
       expect(seen).toEqual(['acme']);
     });
 
-    it('does not run if its key stays busy, and logs that', async () => {
+    it('does not run if its key stays busy, and logs an error instead of ending the process', async () => {
       const start = new Gate();
       const handle = jest.fn();
       await serveRoute({ inner: [startLater(start)], handle, options: { wait: 0 } });
       await post().expect(202);
 
-      const warn = jest.spyOn(Logger.prototype, 'warn').mockReturnValue(undefined);
-      const lease = await locks.acquire('order');
-      start.open();
-      await until(() => warn.mock.calls.length + handle.mock.calls.length > 0);
-      await lease.release();
+      const logError = jest.spyOn(Logger.prototype, 'error').mockReturnValue(undefined);
+      await locks.using('order', async () => {
+        start.open();
+        await until(() => logError.mock.calls.length + handle.mock.calls.length > 0);
+      });
+      // RxJS throws an unhandled error from a timer.
+      await sleep(1);
       expect(handle).not.toHaveBeenCalled();
-      expect(warn.mock.calls).toEqual([[expect.stringContaining('A request failed with LOCK_BUSY')]]);
+      expect(logError.mock.calls).toEqual([[expect.stringMatching(/^Orders.update did not run.*LOCK_BUSY/)]]);
+    });
+
+    it('passes its own error to the interceptor', async () => {
+      const start = new Gate();
+      const failure = new Error('The handler has failed.');
+      const error = jest.fn();
+      const subscribeLater = around((next) => {
+        void start.pass().then(() => next.handle().subscribe({ error }));
+        return of('accepted');
+      });
+      await serveRoute({ inner: [subscribeLater], handle: () => Promise.reject(failure) });
+      await post().expect(202);
+      start.open();
+      await until(() => error.mock.calls.length > 0);
+      expect(error.mock.calls).toEqual([[failure]]);
+    });
+
+    it('runs although no parser has read the body', async () => {
+      const start = new Gate();
+      const handle = jest.fn();
+      await serveRoute({ inner: [startLater(start)], handle });
+      // Fastify parses text, and Express does not.
+      await post().type('text/plain').send('order').expect(202);
+      start.open();
+      await until(() => handle.mock.calls.length > 0);
+    });
+
+    it('waits for the `minHold` of its own first lease, also with `wait: 0`', async () => {
+      const start = new Gate();
+      const handle = jest.fn();
+      await serveRoute({ inner: [startLater(start)], handle, options: { wait: 0, minHold: 500 } });
+      await post().expect(202);
+      start.open();
+      await until(() => handle.mock.calls.length > 0);
+    });
+  });
+
+  describe('an interceptor that answers outside the lock, and subscribes at once', () => {
+    async function serveDelayedRoute(handle: () => unknown): Promise<void> {
+      const controller = defineController({ inner: [waitFor(() => gate.pass())], handle, options: { wait: '1m' } });
+      UseInterceptors(answerEarly)(controller);
+      await serveControllers([controller]);
+    }
+
+    it('loses no request that waits for the lock', async () => {
+      const handle = jest.fn();
+      await serveDelayedRoute(handle);
+      await Promise.all(Array.from({ length: 5 }, () => post().expect(202)));
+      gate.open();
+      await until(() => handle.mock.calls.length === 5);
+    });
+
+    it('lets the shutdown wait for a handler that has yet to start', async () => {
+      const handle = jest.fn();
+      await serveDelayedRoute(handle);
+      await post().expect(202);
+      await gate.entered;
+      const closing = app.close();
+      await until(() => !app.getHttpServer().listening);
+      gate.open();
+      await closing;
+      expect(handle).toHaveBeenCalledTimes(1);
+    });
+  });
+
+  describe('a lease that is lost before the handler starts', () => {
+    const answerWithoutErrorCallback = around((next) => {
+      next.handle().subscribe();
+      return of('accepted');
+    });
+
+    it.each<[string, Omit<Route, 'handle'>]>([
+      ['in an interceptor', { inner: [waitFor(loseLease)] }],
+      ['in a pipe', { inner: [passOn], pipe: loseLease }],
+      ["with `onLost: 'return'`", { inner: [waitFor(loseLease)], options: { onLost: 'return' } }],
+      ['before an early answer', { inner: [waitFor(loseLease), answerWithoutErrorCallback] }],
+      ['before a retry', { inner: [around((next) => next.handle().pipe(retry(1)))], pipe: loseLease }],
+    ])('refuses the start: %s', async (_when, route) => {
+      const handle = jest.fn();
+      await serveRoute({ ...route, handle });
+      const { body } = await post().expect(500);
+      await waitUntilFree();
+      expect(body).toMatchObject({ code: 'LOCK_LOST', completed: false });
+      expect(handle).not.toHaveBeenCalled();
+    });
+
+    it('passes the error through the interceptors, so that they can roll back', async () => {
+      const error = jest.fn();
+      const rollBack = around((next) => next.handle().pipe(tap({ error })));
+      await serveRoute({ inner: [waitFor(loseLease), rollBack], handle: () => 'done' });
+      await post().expect(500);
+      expect(error.mock.calls).toEqual([[expect.any(LockLostError)]]);
+    });
+
+    it.each([
+      ['inside', [answerEarly], []],
+      ['outside', [passOn], [answerEarly]],
+    ])('does not drop a request that an interceptor %s the lock has acknowledged', async (_where, inner, outer) => {
+      const handle = jest.fn();
+      await serveRoute({ inner, pipe: () => gate.pass().then(loseLease), handle }, outer);
+      await post().expect(202);
+      gate.open();
+      await until(() => handle.mock.calls.length > 0);
     });
   });
 
   describe('a lease that is lost while a handler outlives its timeout', () => {
     const retryOnce = around((next) => next.handle().pipe(retry(1)));
 
-    /** The first attempt waits at the gate. The second one starts when the lease of `order` is lost, and succeeds. */
+    /** The first attempt times out at the gate. The second one loses the lease of `order`, and succeeds. */
     async function serveRetriedRoute(route: Pick<Route, 'keys' | 'options'>): Promise<void> {
-      const lost = new Subject<void>();
-      const timeOutAtLoss = around(
+      const timedOut = new Subject<void>();
+      const timeOutOnce = around(
         (next) =>
           new Observable((subscriber) => {
-            subscriber.add(lost.subscribe(() => subscriber.error(new RequestTimeoutException())));
+            subscriber.add(timedOut.subscribe(() => subscriber.error(new RequestTimeoutException())));
             next.handle().subscribe(subscriber);
           }),
       );
-      const handle = jest.fn<() => unknown>(() => 'done');
+      const handle = jest.fn<() => unknown>(() => loseLease().then(() => 'done'));
       handle.mockImplementationOnce(() => {
-        const lease = currentLease('order');
-        void untilLost(lease).then(() => lost.next());
-        void locks.revoke('order', { token: lease.token, reason: 'A test' });
+        void setImmediate().then(() => timedOut.next());
         return gate.pass();
       });
-      await serveRoute({ inner: [retryOnce, timeOutAtLoss], handle, ...route });
+      await serveRoute({ inner: [retryOnce, timeOutOnce], handle, ...route });
     }
 
     it('is reported although a retry has succeeded, and the other keys stay held', async () => {
