@@ -74,6 +74,11 @@ it.each([
   expect(isWrite(sql, 'postgres')).toBe(true);
 });
 
+it('on MariaDB, does not take a table with a column named event for a definition', () => {
+  const table = 'CREATE TEMPORARY TABLE s AS SELECT event, CASE WHEN a THEN 1 END FROM log';
+  expect(isWrite(`${table}; ${INSERT}; IF a THEN SELECT 1; END IF`, 'mariadb')).toBe(true);
+});
+
 it.each([
   ['postgres', 'SELECT * FROM t --FOR UPDATE', false],
   ['postgres', 'SELECT * FROM t /* a /* b */ FOR UPDATE */', false],

@@ -4,7 +4,8 @@
 import type { SqlEngine } from '../../../sql-common/engine.js';
 import { isMysql, removeLeadingComments, removeQuotedText, splitAtSemicolons } from './sql-text.js';
 
-const ROUTINE = /\b(?:TRIGGER|PROCEDURE|FUNCTION|EVENT)\b/i;
+/** The first of these words says what a statement creates. A later one may be the name of a column. */
+const OBJECT_TYPE = /\b(?:(?<routine>TRIGGER|PROCEDURE|FUNCTION|EVENT)|TABLE|VIEW)\b/i;
 const CONTROL_FLOW = /\b(?:THEN|WHILE|LOOP)\b/i;
 
 /** Returns the statements that run now, with their comments and quoted text. Omits definitions that have an unquoted body. */
@@ -38,5 +39,6 @@ function opensBody(statement: string, engine: SqlEngine): boolean {
   if (/\bBEGIN\b/i.test(code)) return true;
 
   // On MySQL and MariaDB, a body may also be an IF, a CASE or a loop without BEGIN.
-  return isMysql(engine) && ROUTINE.test(code) && CONTROL_FLOW.test(code);
+  const isRoutine = OBJECT_TYPE.exec(code)?.groups?.['routine'] !== undefined;
+  return isMysql(engine) && isRoutine && CONTROL_FLOW.test(code);
 }
