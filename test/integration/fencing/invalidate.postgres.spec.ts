@@ -4,6 +4,7 @@ import { createCache } from 'cache-manager';
 import * as typeorm from 'typeorm';
 import { afterCommit, detached } from 'nestjs-locked';
 import { lockChannels } from 'nestjs-locked/core';
+import { BackgroundWork } from '../../../lib/core/backend/background-work.js';
 import { useBank } from '../../support/fencing/bank.fixture.js';
 import { subscribeTo } from '../../support/subscribe-to.js';
 import { DECLINED, deposit, useApplication } from './outer-transactions/application.fixture.js';
@@ -88,6 +89,19 @@ describe('invalidate() inside a fenced transaction', () => {
 
     it('repeats them in groups', async () => {
       expect(await invalidateMany(() => Promise.resolve(true))).toEqual({ total: KEY_COUNT, peak: 100 });
+    });
+
+    it('sends the rest together once the shutdown is running out of time', async () => {
+      const isClosing = jest.spyOn(BackgroundWork.prototype, 'isClosing');
+
+      // Imitates the end of `shutdown.drain` during the first group.
+      const endDrain = (): Promise<boolean> => {
+        isClosing.mockReturnValue(true);
+        return Promise.resolve(true);
+      };
+
+      const counts = await invalidateMany(endDrain).finally(() => isClosing.mockRestore());
+      expect(counts).toEqual({ total: KEY_COUNT, peak: KEY_COUNT - 100 });
     });
 
     it('sends the rest together once the cache has failed, so that its timeouts do not add up', async () => {

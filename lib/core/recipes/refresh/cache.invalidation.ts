@@ -50,13 +50,18 @@ export async function invalidate(access: CacheAccess, key: string): Promise<void
 }
 
 /** Invalidates each key, even if others fail, and returns the errors. */
-export async function invalidateAll(access: CacheAccess, keys: Iterable<string>): Promise<unknown[]> {
+export async function invalidateAll(
+  access: CacheAccess,
+  keys: Iterable<string>,
+  isClosing: () => boolean,
+): Promise<unknown[]> {
   const remaining = [...keys];
   const errors: unknown[] = [];
 
   while (remaining.length > 0) {
-    // A cache that hangs would make each group wait for a timeout, so the keys after a failure are sent together.
-    const group = remaining.splice(0, errors.length > 0 ? remaining.length : GROUP_SIZE);
+    // A cache that hangs would make each group wait for a timeout, and a shutdown cannot wait for many groups.
+    const sendsRest = errors.length > 0 || isClosing();
+    const group = remaining.splice(0, sendsRest ? remaining.length : GROUP_SIZE);
     await Promise.all(group.map((key) => invalidate(access, key).catch((error: unknown) => errors.push(error))));
   }
 
