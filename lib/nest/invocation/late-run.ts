@@ -1,9 +1,8 @@
 /*
  * Acquires the lock of `@UseLock` again, for a handler that an interceptor starts after the release.
  *
- * The request has been answered, so no filter gets an error of that lock, and the interceptor may have subscribed without an
- * error callback, which RxJS turns into an uncaught exception. Such an error is therefore logged, and the run completes without
- * a value. The handler's own errors are passed on.
+ * The request has been answered, so no filter gets an error of that lock, and it is logged here. The interceptor gets it too,
+ * because it would take a completion for a success.
  */
 
 import type { ExecutionContext } from '@nestjs/common';
@@ -38,12 +37,8 @@ export function startLateRun(
   };
 
   const onError = (error: unknown): void => {
-    if (hasHandlerFailed) {
-      subscriber.error(error);
-    } else {
-      logLateFailure(error, context);
-      subscriber.complete();
-    }
+    if (!hasHandlerFailed) logLateFailure(error, context);
+    subscriber.error(error);
   };
 
   const subscription = lockAgain(source).subscribe({

@@ -16,6 +16,7 @@ import {
   UseInterceptors,
   UsePipes,
 } from '@nestjs/common';
+import { Mutation, Resolver } from '@nestjs/graphql';
 import request from 'supertest';
 import { Locked, LockService, LockUsageError, UseLock } from 'nestjs-locked';
 import { serve } from '../../support/nest/application.js';
@@ -185,4 +186,36 @@ it('accepts a guard whose base class has the lock of a controller, but no route'
 
   const server = await serve({ controllers: [Orders] }, (created) => (app = created));
   await request(server.getHttpServer()).get('/').expect(200, 'orders');
+});
+
+it('accepts a guard whose base class has the lock of a provider with a handler', async () => {
+  @UseLock(() => 'order')
+  class Base {}
+
+  @Injectable()
+  class Guard extends Base {
+    canActivate(): boolean {
+      return true;
+    }
+  }
+
+  @Resolver()
+  class Orders extends Base {
+    @Mutation(() => String)
+    pay(): string {
+      return 'paid';
+    }
+  }
+
+  @Controller()
+  @UseGuards(Guard)
+  class Health {
+    @Get()
+    check(): string {
+      return 'up';
+    }
+  }
+
+  const server = await serve({ controllers: [Health], providers: [Orders] }, (created) => (app = created));
+  await request(server.getHttpServer()).get('/').expect(200, 'up');
 });

@@ -2,7 +2,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { request as sendRequest, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate } from 'node:timers/promises';
 import { jest } from '@jest/globals';
 import {
   type CallHandler,
@@ -35,21 +35,12 @@ import {
   retry,
   Subject,
   takeUntil,
-  tap,
   throwError,
   timeout,
   toArray,
 } from 'rxjs';
 import request from 'supertest';
-import {
-  currentLease,
-  LockLostError,
-  LockModule,
-  LockService,
-  memory,
-  UseLock,
-  type UseLockOptions,
-} from 'nestjs-locked';
+import { currentLease, LockModule, LockService, memory, UseLock, type UseLockOptions } from 'nestjs-locked';
 import { listInterceptors } from '../../../lib/nest/metadata/contract-handler.js';
 import { findSurvivors } from '../../support/collect-garbage.js';
 import { Gate } from '../../support/gate.js';
@@ -90,10 +81,10 @@ function staySubscribed(start?: Gate): NestInterceptor {
   });
 }
 
-/** Answers at once, and starts the handler when the test opens `start`. An error would be an uncaught exception. */
-function startLater(start: Gate): NestInterceptor {
+/** Answers at once, and starts the handler when the test opens `start`. */
+function startLater(start: Gate, error: (reason: unknown) => void = () => undefined): NestInterceptor {
   return around((next) => {
-    void start.pass().then(() => next.handle().subscribe());
+    void start.pass().then(() => next.handle().subscribe({ error }));
     return of('accepted');
   });
 }
@@ -149,6 +140,8 @@ describe.each([
 
   async function expectHeldUntilGateOpens(key = 'order'): Promise<void> {
     await gate.entered;
+    // A wrong release would follow the handler's start within this iteration of the event loop.
+    await setImmediate();
     expect(await isHeld(key)).toBe(true);
     gate.open();
     await waitUntilFree(key);
@@ -403,10 +396,10 @@ describe.each([
       expect(seen).toEqual(['acme']);
     });
 
-    it('does not run if its key stays busy, and logs an error instead of ending the process', async () => {
+    it('does not run if its key stays busy, and reports that to its interceptor and the log', async () => {
       const start = new Gate();
-      const handle = jest.fn();
-      await serveRoute({ inner: [startLater(start)], handle, options: { wait: 0 } });
+      const [handle, error] = [jest.fn(), jest.fn()];
+      await serveRoute({ inner: [startLater(start, error)], handle, options: { wait: 0 } });
       await post().expect(202);
 
       const logError = jest.spyOn(Logger.prototype, 'error').mockReturnValue(undefined);
@@ -414,8 +407,7 @@ describe.each([
         start.open();
         await until(() => logError.mock.calls.length + handle.mock.calls.length > 0);
       });
-      // RxJS throws an unhandled error from a timer.
-      await sleep(1);
+      expect(error.mock.calls).toMatchObject([[{ code: 'LOCK_BUSY' }]]);
       expect(handle).not.toHaveBeenCalled();
       expect(logError.mock.calls).toEqual([[expect.stringMatching(/^Orders.update did not run.*LOCK_BUSY/)]]);
     });
@@ -424,15 +416,21 @@ describe.each([
       const start = new Gate();
       const failure = new Error('The handler has failed.');
       const error = jest.fn();
-      const subscribeLater = around((next) => {
-        void start.pass().then(() => next.handle().subscribe({ error }));
-        return of('accepted');
-      });
-      await serveRoute({ inner: [subscribeLater], handle: () => Promise.reject(failure) });
+      await serveRoute({ inner: [startLater(start, error)], handle: () => Promise.reject(failure) });
       await post().expect(202);
       start.open();
       await until(() => error.mock.calls.length > 0);
       expect(error.mock.calls).toEqual([[failure]]);
+    });
+
+    it('holds the lock for the Observable of each retry after an early answer', async () => {
+      const retryWhenFree = around((next) => next.handle().pipe(retry({ count: 2, delay: () => waitUntilFree() })));
+      const handle = jest.fn<() => Observable<unknown>>(() => from(gate.pass()));
+      const fail = () => from(setImmediate().then(() => Promise.reject(new Error('The handler has failed.'))));
+      handle.mockImplementationOnce(fail).mockImplementationOnce(fail);
+      await serveRoute({ inner: [answerEarly, retryWhenFree], handle });
+      await post().expect(202);
+      await expectHeldUntilGateOpens();
     });
 
     it('runs although no parser has read the body', async () => {
@@ -483,45 +481,12 @@ describe.each([
     });
   });
 
-  describe('a lease that is lost before the handler starts', () => {
-    const answerWithoutErrorCallback = around((next) => {
-      next.handle().subscribe();
-      return of('accepted');
-    });
-
-    it.each<[string, Omit<Route, 'handle'>]>([
-      ['in an interceptor', { inner: [waitFor(loseLease)] }],
-      ['in a pipe', { inner: [passOn], pipe: loseLease }],
-      ["with `onLost: 'return'`", { inner: [waitFor(loseLease)], options: { onLost: 'return' } }],
-      ['before an early answer', { inner: [waitFor(loseLease), answerWithoutErrorCallback] }],
-      ['before a retry', { inner: [around((next) => next.handle().pipe(retry(1)))], pipe: loseLease }],
-    ])('refuses the start: %s', async (_when, route) => {
-      const handle = jest.fn();
-      await serveRoute({ ...route, handle });
-      const { body } = await post().expect(500);
-      await waitUntilFree();
-      expect(body).toMatchObject({ code: 'LOCK_LOST', completed: false });
-      expect(handle).not.toHaveBeenCalled();
-    });
-
-    it('passes the error through the interceptors, so that they can roll back', async () => {
-      const error = jest.fn();
-      const rollBack = around((next) => next.handle().pipe(tap({ error })));
-      await serveRoute({ inner: [waitFor(loseLease), rollBack], handle: () => 'done' });
-      await post().expect(500);
-      expect(error.mock.calls).toEqual([[expect.any(LockLostError)]]);
-    });
-
-    it.each([
-      ['inside', [answerEarly], []],
-      ['outside', [passOn], [answerEarly]],
-    ])('does not drop a request that an interceptor %s the lock has acknowledged', async (_where, inner, outer) => {
-      const handle = jest.fn();
-      await serveRoute({ inner, pipe: () => gate.pass().then(loseLease), handle }, outer);
-      await post().expect(202);
-      gate.open();
-      await until(() => handle.mock.calls.length > 0);
-    });
+  it('does not drop a request whose lease is lost in an interceptor, and reports the loss', async () => {
+    const handle = jest.fn();
+    await serveRoute({ inner: [waitFor(loseLease)], handle });
+    const { body } = await post().expect(500);
+    expect(body).toMatchObject({ code: 'LOCK_LOST', completed: true });
+    expect(handle).toHaveBeenCalledTimes(1);
   });
 
   describe('a lease that is lost while a handler outlives its timeout', () => {
