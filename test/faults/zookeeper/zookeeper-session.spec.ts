@@ -11,8 +11,12 @@ import { latency } from '../../support/proxy/toxics.js';
 import type { TcpProxy } from '../../support/proxy/tcp-proxy.js';
 import { containsRequest, countHandshakes } from '../../support/proxy/zookeeper-messages.js';
 import { ZookeeperFixture } from '../../support/fixtures/zookeeper.fixture.js';
+import { GENEROUS_TIMEOUTS } from '../../support/timing/spec-timeouts.js';
 
-const SESSION_MS = 1_500;
+/** Outlasts a stall. With a longer session, the client also waits longer before it tries another handshake. */
+const SESSION_MS = 10_000;
+/** For the tests that wait for the end of a session or a handshake. */
+const SHORT_SESSION_MS = 1_500;
 
 describe('zookeeper: the session', () => {
   let fixture: ZookeeperFixture;
@@ -25,10 +29,13 @@ describe('zookeeper: the session', () => {
   }, 120_000);
   beforeEach(async () => {
     key = randomUUID();
+    fixture.timeouts = GENEROUS_TIMEOUTS;
     proxy = await fixture.proxy();
     locker = fixture.locker(proxy.url);
   });
   afterAll(() => fixture.stop());
+
+  const createShortSessionLocker = () => fixture.locker(proxy.url.replace(`${SESSION_MS}ms`, `${SHORT_SESSION_MS}ms`));
 
   it('F20: marks a lease suspect as soon as the connection is cut, and held again after a reply in the same session', async () => {
     const lease = await locker.acquire(key);
@@ -43,7 +50,7 @@ describe('zookeeper: the session', () => {
 
   it('queues a waiter again when its session expires, and grants it the key', async () => {
     const holder = await fixture.locker().acquire(key);
-    const waiting = locker.acquire(key, { wait: '30s' });
+    const waiting = createShortSessionLocker().acquire(key, { wait: '30s' });
     await fixture.untilQueued(key, 2);
     const [, waiterNode] = await fixture.queue(key);
     proxy.blackhole('both');
@@ -91,7 +98,7 @@ describe('zookeeper: the session', () => {
   });
 
   it('requires a write as heartbeat: successful reads do not keep a lease alive', async () => {
-    const lease = await locker.acquire(key);
+    const lease = await createShortSessionLocker().acquire(key);
     proxy.filter((direction, chunk) =>
       direction === 'toServer' && containsRequest(chunk, 'setData') ? undefined : chunk,
     );
@@ -108,14 +115,10 @@ describe('zookeeper: the session', () => {
   });
 
   it('reconnects with one handshake while waiting for many keys, and then acquires them all', async () => {
-    // These sessions outlast the queueing on a busy machine. With a longer session, the client also waits longer for a
-    // busy server before it tries another handshake.
-    const createLongSessionLocker = (url: string) => fixture.locker(url.replace(`${SESSION_MS}ms`, '10s'));
-    const holder = createLongSessionLocker(fixture.url);
+    const holder = fixture.locker();
     const keys = Array.from({ length: 500 }, (_, i) => `${key}-${String(i)}`);
     const held = await Promise.all(keys.map((name) => holder.acquire(name)));
-    const waiter = createLongSessionLocker(proxy.url);
-    const waiting = Promise.all(keys.map((name) => waiter.acquire(name, { wait: '30s' })));
+    const waiting = Promise.all(keys.map((name) => locker.acquire(name, { wait: '30s' })));
     for (const name of keys) await fixture.untilQueued(name, 2);
     const handshakes = countHandshakes(proxy);
     proxy.cut();
@@ -126,8 +129,10 @@ describe('zookeeper: the session', () => {
 
   it('allows more time for the first handshake than for resuming a session', async () => {
     await fixture.locker().using(key, () => Promise.resolve());
+    // The time for the first handshake grows with the operation timeout.
+    fixture.timeouts = {};
     const slow = proxy.add(latency({ latencyMs: 90 }));
-    const lease = await locker.acquire(key, { wait: '5s' });
+    const lease = await createShortSessionLocker().acquire(key, { wait: '5s' });
     slow.remove();
     expect(await lease.release()).toEqual({ released: true });
   });
@@ -137,6 +142,8 @@ describe('zookeeper: the session', () => {
     let port: number;
 
     beforeEach(async () => {
+      // These tests wait for the default timeouts.
+      fixture.timeouts = {};
       silent = createServer(() => undefined);
       await once(silent.listen(0, '127.0.0.1'), 'listening');
       ({ port } = silent.address() as { port: number });
@@ -145,7 +152,7 @@ describe('zookeeper: the session', () => {
 
     it('is skipped in favour of another server of the ensemble', async () => {
       for (let i = 0; i < 4; i++) {
-        const url = `zookeeper://127.0.0.1:${String(port)},${fixture.server.address}?session=${String(SESSION_MS)}ms`;
+        const url = `zookeeper://127.0.0.1:${String(port)},${fixture.server.address}?session=${String(SHORT_SESSION_MS)}ms`;
         const lease = await fixture.locker(url).acquire(`${key}-${String(i)}`);
         expect(await lease.release()).toEqual({ released: true });
       }

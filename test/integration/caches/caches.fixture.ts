@@ -6,6 +6,7 @@ import { lockChannels, Locker, type LockerOptions } from '../../../lib/core/inde
 import { systemClock } from '../../../lib/core/time/clock.js';
 import { type RedisServer, startRedis } from '../../support/servers/redis-server.js';
 import { subscribeTo } from '../../support/subscribe-to.js';
+import { SPEC_TIMEOUTS } from '../../support/timing/spec-timeouts.js';
 
 /** A real Redis server that holds both the locks and the cache. Each Locker simulates one process. */
 export class CachesFixture {
@@ -44,6 +45,7 @@ export class CachesFixture {
 
   createLocker(backend = redis({ url: this.server.url }), options: LockerOptions = {}): Locker {
     const locker = new Locker(backend, {
+      ...SPEC_TIMEOUTS,
       ...options,
       clock: { ...systemClock, wall: () => Date.now() + this.elapsedMs },
     });

@@ -15,6 +15,7 @@ import {
 } from '../../support/security/dedicated-backends.js';
 import { pollUntil } from '../../support/timing/poll-until.js';
 import { createKeyFamilies, countPairs, INVALID_KEYS } from './hostile-keys.js';
+import { SPEC_TIMEOUTS } from '../../support/timing/spec-timeouts.js';
 
 allowWarnings(/^NESTJS_LOCKED_KEY .* a value is probably missing/);
 
@@ -49,9 +50,9 @@ describe.each(['memory' as const, ...DEDICATED_BACKEND_NAMES])('F63: hostile key
   beforeAll(async () => {
     server = name === 'memory' ? undefined : await DEDICATED_BACKENDS[name]();
     backend = await loadBackend(server?.url ?? 'memory:?singleProcess=true');
-    locks = await ensureConnected(new Locker(backend, { namespace: 'shop' }));
+    locks = await ensureConnected(new Locker(backend, { ...SPEC_TIMEOUTS, namespace: 'shop' }));
     otherLocks = await ensureConnected(
-      new Locker(server ? await loadBackend(server.url) : backend, { namespace: 'shop' }),
+      new Locker(server ? await loadBackend(server.url) : backend, { ...SPEC_TIMEOUTS, namespace: 'shop' }),
     );
   }, 120_000);
 

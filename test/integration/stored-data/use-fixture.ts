@@ -3,6 +3,7 @@ import { backendFromUrl } from '../../support/clients/backend-from-url.js';
 import type { BackendName, Stores } from './backends.js';
 import { type Fixture, readFixture } from './fixture.js';
 import { NAMESPACE } from './scenario.js';
+import { SPEC_TIMEOUTS } from '../../support/timing/spec-timeouts.js';
 
 /** The current code, on the data of one fixture. */
 export interface Restored extends Pick<Fixture, 'results' | 'cache'> {
@@ -28,7 +29,7 @@ export function useFixture(
     await locks.restore(fixture.locks);
     await fences?.restore(fixture.fences);
 
-    const locker = new Locker(await backendFromUrl(locks.url), { namespace: NAMESPACE });
+    const locker = new Locker(await backendFromUrl(locks.url), { ...SPEC_TIMEOUTS, namespace: NAMESPACE });
     const { results, cache } = fixture;
     restored = { results, cache, locker, locksUrl: locks.url, fencesUrl: (fences ?? locks).url };
   });

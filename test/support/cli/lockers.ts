@@ -1,6 +1,7 @@
 import { loadBackend } from '../../../lib/backends/backend.loader.js';
 import { type LockInspection, Locker, type LockerOptions } from '../../../lib/core/index.js';
 import { pollUntil } from '../timing/poll-until.js';
+import { SPEC_TIMEOUTS } from '../timing/spec-timeouts.js';
 
 /** Lockers in the spec's own process, which play the application or observe the CLI. */
 export class Lockers {
@@ -8,7 +9,7 @@ export class Lockers {
 
   /** Do not call this in `it.concurrent`: Jest rejects a dynamic import once another of those tests has ended. */
   async open(url: string, options: LockerOptions = {}, backendOptions: object = {}): Promise<Locker> {
-    const locker = new Locker(await loadBackend(url, backendOptions), options);
+    const locker = new Locker(await loadBackend(url, backendOptions), { ...SPEC_TIMEOUTS, ...options });
     this.#opened.push(locker);
     return locker;
   }

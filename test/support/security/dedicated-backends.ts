@@ -7,6 +7,7 @@ import { startRedis } from '../servers/redis-server.js';
 import { LOCKER } from '../servers/sql-accounts.js';
 import { sendFourLetterCommand } from '../servers/zookeeper-definition.js';
 import { ZookeeperServer } from '../servers/zookeeper-server.js';
+import { HAS_GENEROUS_TIMEOUTS } from '../timing/spec-timeouts.js';
 
 /** A server or file that belongs to one spec. Its methods inspect it directly, without going through a backend. */
 export interface DedicatedBackend {
@@ -57,7 +58,7 @@ export const DEDICATED_BACKENDS = {
     const server = await ZookeeperServer.start();
     const admin = await ZookeeperAdmin.connect(server.address);
     return {
-      url: `${server.url}?session=4s`,
+      url: `${server.url}?session=${HAS_GENEROUS_TIMEOUTS ? '30s' : '4s'}`,
       // Each live session has a znode of its own, which is not a leftover.
       countLeftovers: async () => {
         const nodes = (await admin.tree('/locks')).filter((path) => path.split('/').length > 3);

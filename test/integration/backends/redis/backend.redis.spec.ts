@@ -4,6 +4,7 @@ import { RedisKeyspace } from '../../../support/servers/redis-keyspace.js';
 import { RedisPool } from '../../../support/servers/redis-pool.js';
 import { type Server, startServer } from '../../../support/servers/start-server.js';
 import { CONCURRENT_RUNNER, IS_FULL_RUN } from '../../../support/rounds.js';
+import { withSpecTimeouts } from '../../../support/timing/spec-timeouts.js';
 
 const servers = new RedisPool();
 let sharedServer: Promise<Server> | undefined;
@@ -18,7 +19,7 @@ const countResidue = (keys: readonly string[]): number => keys.filter((key) => !
 async function createOnDedicatedServer(): Promise<BackendFixture> {
   const server = await servers.acquire();
   return {
-    open: () => redis({ url: server.url }),
+    open: () => withSpecTimeouts(redis({ url: server.url })),
     close: () => servers.release(server),
     residue: () => server.administer(async (admin) => countResidue(await admin.keys('*'))),
   };
@@ -28,7 +29,7 @@ async function createOnSharedServer(): Promise<BackendFixture> {
   sharedServer ??= startServer('redis');
   const keyspace = await RedisKeyspace.create((await sharedServer).url);
   return {
-    open: () => redis(keyspace.options),
+    open: () => withSpecTimeouts(redis(keyspace.options)),
     close: () => keyspace.remove(),
     residue: async () => countResidue(await keyspace.listKeys()),
   };

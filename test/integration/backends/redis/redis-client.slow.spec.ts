@@ -7,6 +7,7 @@ import { listLeftoverKeys } from '../../../support/clients/leftover-keys.js';
 import { RedisPool } from '../../../support/servers/redis-pool.js';
 import { type RedisServer, startRedis } from '../../../support/servers/redis-server.js';
 import { CONCURRENT_RUNNER, thirdInQuickRun } from '../../../support/rounds.js';
+import { withSpecTimeouts } from '../../../support/timing/spec-timeouts.js';
 
 const servers = new RedisPool();
 afterAll(() => servers.stop());
@@ -21,7 +22,7 @@ describeLockBackend(
       open: () => {
         const client = new Redis(server.url, { keyPrefix: 'app:' });
         clients.push(client);
-        return redis({ client });
+        return withSpecTimeouts(redis({ client }));
       },
       close: async () => {
         await Promise.all(clients.map((client) => client.quit()));
@@ -45,7 +46,7 @@ describeLockBackend(
         client.on('error', () => undefined);
         void client.connect();
         clients.push(client);
-        return redis({ client });
+        return withSpecTimeouts(redis({ client }));
       },
       close: async () => {
         await Promise.all(clients.map((client) => client.close()));

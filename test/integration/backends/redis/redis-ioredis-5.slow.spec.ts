@@ -6,6 +6,7 @@ import { listLeftoverKeys } from '../../../support/clients/leftover-keys.js';
 import { RedisCluster } from '../../../support/servers/redis-cluster.js';
 import { type RedisServer, startRedis } from '../../../support/servers/redis-server.js';
 import { thirdInQuickRun } from '../../../support/rounds.js';
+import { withSpecTimeouts } from '../../../support/timing/spec-timeouts.js';
 
 const driver = ioredis5 as unknown as Ioredis;
 
@@ -20,7 +21,7 @@ describe('ioredis 5', () => {
   describeLockBackend('redis, minimal privileges, ioredis 5', async () => {
     await server.administer((admin) => admin.flushall());
     return {
-      open: () => openRedis({ url: server.url }, driver),
+      open: () => withSpecTimeouts(openRedis({ url: server.url }, driver)),
       close: () => Promise.resolve(),
       residue: async () => (await listLeftoverKeys(server)).length,
     };
@@ -31,7 +32,8 @@ describe('ioredis 5', () => {
     async () => {
       await Promise.all(cluster.nodes.map((node) => node.administer((admin) => admin.flushall())));
       return {
-        open: () => openRedis({ url: cluster.url, keyOf: (key) => `lock:${encodeURIComponent(key)}` }, driver),
+        open: () =>
+          withSpecTimeouts(openRedis({ url: cluster.url, keyOf: (key) => `lock:${encodeURIComponent(key)}` }, driver)),
         close: () => Promise.resolve(),
         residue: async () => (await Promise.all(cluster.nodes.map(listLeftoverKeys))).flat().length,
       };

@@ -3,6 +3,7 @@ import { describeLockBackend } from '../../../../lib/testing/index.js';
 import { listLeftoverKeys } from '../../../support/clients/leftover-keys.js';
 import { thirdInQuickRun } from '../../../support/rounds.js';
 import { RedisSentinel } from '../../../support/servers/redis-sentinel.js';
+import { withSpecTimeouts } from '../../../support/timing/spec-timeouts.js';
 
 describe('redis through Sentinel', () => {
   let sentinel: RedisSentinel;
@@ -18,7 +19,7 @@ describe('redis through Sentinel', () => {
       const master = await sentinel.master();
       await master.administer((admin) => admin.flushall());
       return {
-        open: () => redis({ url: sentinel.url }),
+        open: () => withSpecTimeouts(redis({ url: sentinel.url })),
         close: () => Promise.resolve(),
         residue: async () => (await listLeftoverKeys(master)).length,
       };

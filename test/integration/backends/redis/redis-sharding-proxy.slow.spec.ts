@@ -13,6 +13,7 @@ import { type RedisServer, startRedis } from '../../../support/servers/redis-ser
 import { Twemproxy } from '../../../support/servers/twemproxy.js';
 import { createUniqueName } from '../../../support/servers/unique-name.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
+import { SPEC_TIMEOUTS } from '../../../support/timing/spec-timeouts.js';
 
 /** twemproxy closes the connection on the INFO and CLIENT commands of the ioredis handshake. */
 const CONNECTION = { enableReadyCheck: false, disableClientInfo: true };
@@ -40,7 +41,7 @@ function manageLockers(): void {
 }
 
 function createLocker(backend: LockBackend): Locker {
-  const locker = new Locker(backend, { strict: { allow: ['redis-sharding-proxy'] }, lease: '1m' });
+  const locker = new Locker(backend, { ...SPEC_TIMEOUTS, strict: { allow: ['redis-sharding-proxy'] }, lease: '1m' });
   lockers.push(locker);
   return locker;
 }

@@ -9,10 +9,12 @@ import { createLockTables } from '../../../support/fixtures/sql.fixture.js';
 import { type SqlServer, startMariadb, startPostgres } from '../../../support/servers/sql-server.js';
 import { pollUntil } from '../../../support/timing/poll-until.js';
 import { typeormAt } from '../../../support/clients/typeorm-at.js';
+import { SPEC_TIMEOUTS } from '../../../support/timing/spec-timeouts.js';
 
 /** Uses every kind of result: startup checks, grants, batches, the queue, shared holders and marks. */
 async function expectLocksToWork(name: string, open: () => LockBackend): Promise<void> {
-  const [a, b] = [new Locker(open(), { namespace: name }), new Locker(open(), { namespace: name })];
+  const options = { ...SPEC_TIMEOUTS, namespace: name };
+  const [a, b] = [new Locker(open(), options), new Locker(open(), options)];
   try {
     const reader = await a.acquire('shared', { mode: 'shared' });
     await b.using('shared', { mode: 'shared', wait: 0 }, () => undefined);
