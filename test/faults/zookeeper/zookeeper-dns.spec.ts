@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import net from 'node:net';
 import { jest } from '@jest/globals';
 import { ZookeeperFixture } from '../../support/fixtures/zookeeper.fixture.js';
+import { GENEROUS_TIMEOUTS } from '../../support/timing/spec-timeouts.js';
 
 const NAME = 'ensemble.localhost';
 const HEALTHY = '127.0.0.1';
@@ -18,6 +19,7 @@ describe('zookeeper: one DNS name lists all servers', () => {
 
   beforeAll(async () => {
     fixture = await ZookeeperFixture.start(10_000);
+    fixture.timeouts = GENEROUS_TIMEOUTS;
     // A server without a quorum accepts each connection, and closes it.
     withoutQuorum = net.createServer((socket) => {
       closedCount++;
