@@ -1,12 +1,13 @@
 /*
  * Acquires the lock of `@UseLock` again, for a handler that an interceptor starts after the release.
  *
- * The request has been answered, so no filter gets an error of that lock, and it is logged here. The interceptor gets it too,
- * because it would take a completion for a success.
+ * The request has been answered, so no filter gets an error of that lock, and it is logged here. If the handler has not run,
+ * the interceptor gets that error too, because it would take a completion for a success.
  */
 
 import type { ExecutionContext } from '@nestjs/common';
 import { NEVER, type Observable, type Subscriber, tap } from 'rxjs';
+import { LockLostError } from '../../core/contract/errors.js';
 import { logLateFailure } from '../errors/lock-error.log.js';
 
 /** Runs `source` under the lock of a request. */
@@ -37,8 +38,16 @@ export function startLateRun(
   };
 
   const onError = (error: unknown): void => {
-    if (!hasHandlerFailed) logLateFailure(error, context);
-    subscriber.error(error);
+    if (hasHandlerFailed) {
+      subscriber.error(error);
+      return;
+    }
+
+    logLateFailure(error, context);
+    // An error would make a retry repeat a handler that has succeeded.
+    if (error instanceof LockLostError && error.completed) subscriber.complete();
+    // A refusal can take no I/O, so an immediate retry would keep the key's holder from running.
+    else setImmediate(() => subscriber.error(error));
   };
 
   const subscription = lockAgain(source).subscribe({

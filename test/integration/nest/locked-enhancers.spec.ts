@@ -219,3 +219,18 @@ it('accepts a guard whose base class has the lock of a provider with a handler',
   const server = await serve({ controllers: [Health], providers: [Orders] }, (created) => (app = created));
   await request(server.getHttpServer()).get('/').expect(200, 'up');
 });
+
+it('refuses a guard with other metadata that is also a provider', async () => {
+  const decorator = applyDecorators(
+    UseLock(() => 'order'),
+    SetMetadata('span', 'check'),
+  );
+  const Guard = defineCheck('canActivate', decorator);
+
+  @Controller()
+  @UseGuards(Guard)
+  class Orders {}
+
+  const starting = serve({ controllers: [Orders], providers: [Guard] }, (created) => (app = created));
+  await expect(starting).rejects.toThrow('@UseLock does not work on');
+});

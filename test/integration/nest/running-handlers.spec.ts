@@ -405,7 +405,7 @@ describe.each([
       const logError = jest.spyOn(Logger.prototype, 'error').mockReturnValue(undefined);
       await locks.using('order', async () => {
         start.open();
-        await until(() => logError.mock.calls.length + handle.mock.calls.length > 0);
+        await until(() => error.mock.calls.length + handle.mock.calls.length > 0);
       });
       expect(error.mock.calls).toMatchObject([[{ code: 'LOCK_BUSY' }]]);
       expect(handle).not.toHaveBeenCalled();
@@ -431,6 +431,34 @@ describe.each([
       await serveRoute({ inner: [answerEarly, retryWhenFree], handle });
       await post().expect(202);
       await expectHeldUntilGateOpens();
+    });
+
+    it('lets other work run between the retries of a refused acquisition', async () => {
+      jest.spyOn(Logger.prototype, 'error').mockReturnValue(undefined);
+      const start = new Gate();
+      const handle = jest.fn();
+      const retryOften = around((next) => next.handle().pipe(retry(1_000)));
+      await serveRoute({ inner: [startLater(start), retryOften], handle, options: { wait: 0 } });
+      await post().expect(202);
+
+      await locks.using('order', async () => {
+        start.open();
+        await setImmediate();
+      });
+      await until(() => handle.mock.calls.length > 0);
+    });
+
+    it('is not reported as failed, and so not repeated, if it succeeds after its lease is lost', async () => {
+      const logError = jest.spyOn(Logger.prototype, 'error').mockReturnValue(undefined);
+      const [start, error] = [new Gate(), jest.fn()];
+      const handle = jest.fn(() => loseLease());
+      await serveRoute({ inner: [startLater(start, error)], handle });
+      await post().expect(202);
+      start.open();
+
+      await until(() => logError.mock.calls.length > 0);
+      await setImmediate();
+      expect(error).not.toHaveBeenCalled();
     });
 
     it('runs although no parser has read the body', async () => {
