@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import { Locker } from 'nestjs-locked/core';
+import { type Lease, Locker } from 'nestjs-locked/core';
 import { MemoryBackend } from '../../../../lib/backends/memory/memory.backend.js';
 import { FakeClock } from '../../../../lib/testing/fakes/fake-clock.js';
 import { Gate } from '../../gate.js';
@@ -16,12 +16,14 @@ async function loseLeasesInQueue({ client, run }: Context, lose: (clock: FakeClo
   const first = run(() => gate.pass());
   await gate.entered;
 
-  let startedCount = 0;
-  const pay = async (): Promise<void> => {
-    startedCount++;
+  let unlockedStarts = 0;
+  const pay = async (lease: Lease): Promise<void> => {
+    if (lease.remainingMs === 0) unlockedStarts++;
+    // A transaction of MongoDB keeps no connection between its operations, so a callback can also start before the loss.
+    await gate.opened;
     await client.write(1, 0);
   };
-  const queued = Promise.allSettled(leases.map((lease) => client.transact(lease, pay)));
+  const queued = Promise.allSettled(leases.map((lease) => client.transact(lease, () => pay(lease))));
   await setImmediate();
   await lose(clock);
   gate.open();
@@ -29,15 +31,15 @@ async function loseLeasesInQueue({ client, run }: Context, lose: (clock: FakeClo
 
   const errors = (await queued).map((outcome): unknown => outcome.status === 'rejected' && outcome.reason);
   await locker.close();
-  return { startedCount, errors };
+  return { unlockedStarts, errors };
 }
 
 /** A rollback does not undo what a callback does outside the database, so it must not start without its lease. */
 export const START_RULES = {
   'does not start a callback whose `maxHold` has passed in the queue of the pool': async (context) => {
-    const { startedCount, errors } = await loseLeasesInQueue(context, (clock) => clock.advance(30_001));
+    const { unlockedStarts, errors } = await loseLeasesInQueue(context, (clock) => clock.advance(30_001));
     const message: unknown = expect.stringContaining('groups that are smaller than the pool');
-    expect(startedCount).toBe(0);
+    expect(unlockedStarts).toBe(0);
     expect(errors).toMatchObject(KEYS.map((key) => ({ key, reason: 'maxHold', completed: false, message })));
     expect(await context.database.balances()).toEqual(UNCHANGED);
   },
@@ -45,8 +47,8 @@ export const START_RULES = {
   'does not start a callback whose lease has expired in the queue of the pool, before a timer notices it': async (
     context,
   ) => {
-    const { startedCount, errors } = await loseLeasesInQueue(context, (clock) => clock.block(60_000));
-    expect(startedCount).toBe(0);
+    const { unlockedStarts, errors } = await loseLeasesInQueue(context, (clock) => clock.block(60_000));
+    expect(unlockedStarts).toBe(0);
     expect(errors).toMatchObject(KEYS.map((key) => ({ key, code: 'LOCK_LOST' })));
   },
 } satisfies Rules;
