@@ -67,7 +67,7 @@ describe('invalidate() inside a fenced transaction', () => {
   });
 
   describe('with many keys', () => {
-    const KEY_COUNT = 350;
+    const KEY_COUNT = 2_500;
 
     /** Returns the number of deletions after COMMIT, and the most that were in flight together. */
     async function invalidateMany(deleteAgain: () => Promise<boolean>) {
@@ -88,7 +88,7 @@ describe('invalidate() inside a fenced transaction', () => {
     }
 
     it('repeats them in groups', async () => {
-      expect(await invalidateMany(() => Promise.resolve(true))).toEqual({ total: KEY_COUNT, peak: 100 });
+      expect(await invalidateMany(() => Promise.resolve(true))).toEqual({ total: KEY_COUNT, peak: 1_000 });
     });
 
     it('sends the rest together once the shutdown is running out of time', async () => {
@@ -101,12 +101,12 @@ describe('invalidate() inside a fenced transaction', () => {
       };
 
       const counts = await invalidateMany(endDrain).finally(() => isClosing.mockRestore());
-      expect(counts).toEqual({ total: KEY_COUNT, peak: KEY_COUNT - 100 });
+      expect(counts).toEqual({ total: KEY_COUNT, peak: KEY_COUNT - 1_000 });
     });
 
     it('sends the rest together once the cache has failed, so that its timeouts do not add up', async () => {
       const fail = () => Promise.reject(new Error('The cache is down.'));
-      expect(await invalidateMany(fail)).toEqual({ total: KEY_COUNT, peak: KEY_COUNT - 100 });
+      expect(await invalidateMany(fail)).toEqual({ total: KEY_COUNT, peak: KEY_COUNT - 1_000 });
     });
   });
 

@@ -22,8 +22,8 @@ const GENERATION_SUFFIX = METADATA_SUFFIX + METADATA_SUFFIX;
 /** How long the cache keeps a generation. A load that takes longer could miss one, so its value is not cached. */
 export const GENERATION_TTL_MS = 24 * 60 * 60 * 1000;
 
-/** Thousands of concurrent invalidations would block the event loop. */
-const GROUP_SIZE = 100;
+/** Many more concurrent invalidations would block the event loop. Fewer would add up the round trips of a distant cache. */
+const GROUP_SIZE = 1_000;
 
 /** Returns `undefined` if the key has not been invalidated recently. */
 export async function readGeneration(access: CacheAccess, key: string): Promise<string | undefined> {
