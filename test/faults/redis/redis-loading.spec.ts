@@ -71,12 +71,17 @@ async function deployQuorum(setup: Setup): Promise<Deployment> {
   return { backend: redisQuorum(targets, QUIET), servers };
 }
 
-/** Until the second in which loading began has passed, Redis estimates 1 s. */
+const readNumber = (text: string, label: string): number => Number(new RegExp(`${label}(\\d+)`).exec(text)?.[1]);
+
+/** Until the second in which loading began has passed, Redis estimates 1 s. So each client must have asked after that. */
 async function hasSentLongEstimate(admin: Redis): Promise<boolean> {
+  const info = await admin.info();
+  const loadingSeconds =
+    Math.floor(readNumber(info, 'server_time_usec:') / 1e6) - readNumber(info, 'loading_start_time:');
+
   const clients = String(await admin.client('LIST')).split('\n');
   const waiting = clients.filter((line) => line.includes(' cmd=info ') && line.includes(` user=${LOCKER.username} `));
-  const read = (line: string, field: string): number => Number(new RegExp(` ${field}=(\\d+)`).exec(line)?.[1]);
-  return waiting.length > 0 && waiting.every((line) => read(line, 'age') > read(line, 'idle'));
+  return waiting.length > 0 && waiting.every((line) => readNumber(line, ' idle=') < loadingSeconds);
 }
 
 async function restartWithLongEstimate(server: RedisServer): Promise<void> {
